@@ -245,6 +245,22 @@ static void tell_unknown(const json_t *members, const char *word)
     }
 }
 
+/* The server responds only when the member can be switched off, which may take an election. */
+static enum exit_status remove_member(struct session *s, const char *id, struct fail *f)
+{
+    s->client.is_patient = true;
+    if (!opts_get(s->global, "total-timeout")->set)
+        client_stop_clock(&s->client);
+    if (members_ask(&s->client, "DELETE", id, NULL, NULL, f) == 0) {
+        printf("Removed member %s from cluster\n", id);
+        return EXIT_FINE;
+    }
+    if (f->sent && fail_is_unanswered(f) && !session_is_etcdctl(s))
+        buf_lit(&f->text, "\nKeep the member running until it exits: its vote may be needed.");
+    fprintf(stderr, "Received an error trying to remove member %s: ", id);
+    return session_fail_bare(f);
+}
+
 enum exit_status member_remove_run(struct session *s, const struct opts *o)
 {
     json_t *members = NULL;
@@ -267,11 +283,8 @@ enum exit_status member_remove_run(struct session *s, const struct opts *o)
     } else if (found > 1) {
         refuse_shared_name(s, o->args[0], &f);
         status = session_fail_bare(&f);
-    } else if (members_ask(&s->client, "DELETE", id, NULL, NULL, &f) != 0) {
-        fprintf(stderr, "Received an error trying to remove member %s: ", id);
-        status = session_fail_bare(&f);
     } else {
-        printf("Removed member %s from cluster\n", id);
+        status = remove_member(s, id, &f);
     }
     json_decref(members);
     fail_fini(&f);

@@ -65,7 +65,9 @@ static void apply(void *ctx, uint64_t index, const struct log_entry *entry)
     }
     state_machine_apply(&e->state, index, entry, &c, p);
     lineage_guard_applied(&e->guard, index);
-    if (p != NULL)
+    if (p != NULL && c.kind == COMMAND_MEMBER_REMOVE)
+        writes_hold_removal(&e->writes, p);
+    else if (p != NULL)
         writes_queue_answer(&e->writes, p);
     e->applied_bytes += log_entry_bytes(entry->payload);
     if (e->applied_bytes >= MIB)

@@ -275,6 +275,7 @@ static void turn(struct engine *e, bool follows_log)
 
     /* Publish first, then answer: whoever gets an answer can read what it wrote. */
     writes_fail_overdue(&e->writes);
+    writes_answer_removals(&e->writes, e->membership_sync.left);
     publish_state(e);
     writes_answer(&e->writes);
     quorum_reads_finish(&e->quorum_reads, e->state.index, store_index(e->state.store));

@@ -5,11 +5,12 @@
     routines.py [--jobs N] [--steps N] [--verbose] [SEED | FIRST-LAST]...
 
 Three members and three machines go through the routines of the manual, beside a writer and a watch. No fault is injected. A seed
-chooses the order of the steps, the member that is asked, whether the subject leads, and whether a machine has long been broken.
-It does not repeat the timing. Without arguments, the first steps of one seed run.
+chooses the order of the steps, the member that is asked, whether the subject leads, whether a removed member is stopped or killed at
+once, and whether a machine has long been broken. It does not repeat the timing. Without arguments, the first steps of one seed run.
 
 - Every command ends with the status that the manual gives, at its first try, and waits only where the manual says so.
-- No acknowledged write is lost, none is applied twice, and the writer sees no failure. A restore is the exception.
+- No acknowledged write is lost, none is applied twice, and the writer sees no failure. A restore is an exception, and so
+  is a write that a member has taken when it is removed: that one may end in doubt.
 - `status` and `rollout` give no false alarm and no harmful advice.
 - The logs have no error, and only the warnings that the step lists."""
 import argparse
@@ -17,6 +18,7 @@ import json
 import os
 import random
 import re
+import signal
 import subprocess
 import sys
 import traceback
@@ -67,12 +69,17 @@ def add(day, m):
 
 
 def remove(day, m):
-    """Clients still have its address."""
-    day.type("root", "member", "remove", m.name, asked=day.asked(m))
-    day.check_status("unreachable", "no_leader", "no_status", about=[m])
-    if m.process:
-        with day.clock.limit("the end of " + m.name):
-            assert m.ended() == 0, "%s does not end cleanly" % m.name
+    """Clients still have its address. The operator may switch it off as soon as the command has ended."""
+    ending = day.chance.choice([None, signal.SIGTERM, signal.SIGKILL])
+    with day.writer.may_be_in_doubt():
+        day.type("root", "member", "remove", m.name, asked=day.asked(m))
+        if m.process and ending:
+            m.signal(ending)
+            day.story.append("  %s to %s" % (ending.name, m.name))
+        day.check_status("unreachable", "no_leader", "no_status", about=[m])
+        if m.process:
+            with day.clock.limit("the end of " + m.name):
+                assert m.ended() in (0, -signal.SIGKILL if ending == signal.SIGKILL else 0), "%s does not end cleanly" % m.name
 
 
 def set_data_aside(day, m):

@@ -81,6 +81,7 @@ class Writer(Repeater):
         self.offered = 0
         self.acknowledged = {}  # the value at each index
         self.excused_up_to = 0  # a write with such a number may fail or wait
+        self.doubted_up_to = 0  # a write with such a number may end without a known result
         self.lost = range(0)  # the indexes that a restore has dropped
         self.watch, self.watched_after = None, 0
 
@@ -90,7 +91,8 @@ class Writer(Repeater):
             said = self.day.type("writer", "-o", "json", "mk", "--in-order", "/writes", str(self.offered), is_told=False)
             self.acknowledged[json.loads(said)["node"]["modifiedIndex"]] = self.offered
         except Exception as e:  # for the test to see
-            if self.offered > self.excused_up_to:
+            is_in_doubt = self.offered <= self.doubted_up_to and "the change may have been made" in str(e)
+            if self.offered > self.excused_up_to and not is_in_doubt:
                 self.day.note("the writer sees a failure: " + " ".join(str(e).split()))
 
     def writes_again(self):
@@ -103,6 +105,12 @@ class Writer(Repeater):
     def set_pace(self, hurries):
         self.pause_s = HURRIED_PAUSE_S if hurries else CALM_PAUSE_S
         self.wakes.set()
+
+    @contextlib.contextmanager
+    def may_be_in_doubt(self):
+        self.doubted_up_to = float("inf")
+        yield
+        self.doubted_up_to = self.offered
 
     @contextlib.contextmanager
     def restore_to(self, index):

@@ -1,5 +1,6 @@
 /* answer_writes: the answers of writes: those that were applied, whose time is up, or that the log
  * has no room for. */
+#include "base/num.h"
 #include "cluster/engine/common/env.h"
 #include "cluster/engine/requests/writes.h"
 #include "cluster/membership/member_table.h"
@@ -12,6 +13,8 @@
 #define CAUSE_IS_WAITING                                                                           \
     "etcdserver: request timed out, and may still take effect: the log has no room: "
 #define ROOM_PATIENCE_NS (uint64_t) NS_PER_S /* in the log, without room, before it is answered */
+
+#define KEEP_RUNNING "; keep the member running until it exits, because its vote may be needed"
 
 uint64_t env_write_timeout_ns(const struct engine_env *env)
 {
@@ -50,12 +53,38 @@ void writes_answer(struct writes *w)
         p->done(p);
 }
 
+static bool is_removal(const struct proposal *p)
+{
+    return p->command != NULL && command_kind(p->command) == COMMAND_MEMBER_REMOVE;
+}
+
+void writes_hold_removal(struct writes *w, struct proposal *p)
+{
+    mail_queue_add(&w->removals, &p->mail);
+}
+
+void writes_answer_removals(struct writes *w, bool has_left)
+{
+    struct mail_queue all = mail_queue_take_all(&w->removals);
+    for (struct proposal *p; (p = writes_dequeue(&all)) != NULL;) {
+        struct snapshot_mark applied;
+        (void)consensus_applied_mark(w->env->consensus, &applied);
+        if (!consensus_members_include(&applied.members, p->member.id) ||
+            (p->member.id == w->env->self && has_left))
+            writes_queue_answer(w, p);
+        else if (w->env->now_ns >= p->deadline_ns)
+            writes_fail(w, p, CAUSE_TIMEOUT KEEP_RUNNING);
+        else
+            writes_hold_removal(w, p);
+    }
+}
+
 void writes_answer_own_removal(struct writes *w)
 {
     struct command c;
     for (uint64_t r = w->waiting.oldest; r != w->waiting.next; r++) {
         struct proposal *p = pending_writes_get(&w->waiting, r);
-        if (p == NULL || p->command == NULL || command_kind(p->command) != COMMAND_MEMBER_REMOVE ||
+        if (p == NULL || !is_removal(p) ||
             command_decode(blob_span(p->command), &c, NULL) != 0 || c.member.id != w->env->self)
             continue;
         (void)pending_writes_take(&w->waiting, r);
@@ -63,8 +92,8 @@ void writes_answer_own_removal(struct writes *w)
         p->member.outcome = MEMBER_DONE;
         p->member.id = w->env->self;
         writes_queue_answer(w, p);
-        mailbox_wake(w->env->box); /* the answers of this turn have gone */
     }
+    mailbox_wake(w->env->box); /* the answers of this turn have gone */
 }
 
 static void fail_without_room(struct writes *w, struct proposal *p, const char *begin, int trouble)
@@ -94,6 +123,10 @@ void writes_fail_all(struct writes *w, const char *cause)
     while ((p = pending_writes_expired(&w->waiting, UINT64_MAX - 1)) != NULL)
         writes_fail(w, p, cause);
     writes_fail_queue(w, &w->postponed, cause);
+    while ((p = writes_dequeue(&w->removals)) != NULL) {
+        writes_fail(w, p, cause);
+        buf_lit(&p->cause, KEEP_RUNNING);
+    }
 }
 
 /* How long before its deadline a write is answered that is in the log while that has no room:
@@ -114,11 +147,14 @@ void writes_fail_overdue(struct writes *w)
            (p = pending_writes_expired(&w->waiting, now_ns + room_lead_ns(w))) != NULL)
         fail_without_room(w, p, CAUSE_IS_WAITING, trouble);
     while ((p = pending_writes_expired(&w->waiting, now_ns)) != NULL)
-        writes_fail(w, p, CAUSE_TIMEOUT);
+        writes_fail(w, p, is_removal(p) ? CAUSE_TIMEOUT KEEP_RUNNING : CAUSE_TIMEOUT);
 }
 
 uint64_t writes_overdue_ns(struct writes *w)
 {
     uint64_t deadline = pending_writes_deadline_ns(&w->waiting), lead = room_lead_ns(w);
-    return deadline == UINT64_MAX || deadline < lead ? deadline : deadline - lead;
+    uint64_t due = deadline == UINT64_MAX || deadline < lead ? deadline : deadline - lead;
+    for (struct mail *m = w->removals.first; m != NULL; m = m->next)
+        due = num_min(due, CP_CONTAINER_OF(m, struct proposal, mail)->deadline_ns);
+    return due;
 }

@@ -51,6 +51,7 @@ struct writes {
     struct batch batch;            /* commands of this turn, and those that could not go yet */
     struct forwarding forwarding;
     struct mail_queue postponed; /* postponed_writes.c */
+    struct mail_queue removals;  /* applied, but their subjects may still have a vote */
     struct mail_queue answers;   /* of this turn, given after the publish */
     size_t answered;             /* in the last turn that had answers */
     uint64_t failed;             /* since the start */
@@ -108,6 +109,11 @@ uint64_t postponed_writes_deadline_ms(const struct writes *w);
 struct proposal *writes_committed(struct writes *w, const struct command *c);
 /* P is applied, and answered at the end of the turn. */
 void writes_queue_answer(struct writes *w, struct proposal *p);
+/* The same for the removal of a member, but the answer waits for writes_answer_removals. */
+void writes_hold_removal(struct writes *w, struct proposal *p);
+/* Answers the removals whose subjects can be switched off, because the applied configuration lacks
+ * them. The leader sends no such configuration to the subject, so there HAS_LEFT counts instead. */
+void writes_answer_removals(struct writes *w, bool has_left);
 /* Answers P with an error of the cluster, index 0. */
 void writes_fail(struct writes *w, struct proposal *p, const char *cause);
 /* Refuses P, which is not in the log: there is no room for it, and TROUBLE says why. */

@@ -142,6 +142,8 @@ static void remove_and_go_on(unsigned by, unsigned who)
 {
     unsigned a = (who + 1) % 3, b = (who + 2) % 3;
     ck_assert_int_eq(trio_change(by, COMMAND_MEMBER_REMOVE, who), MEMBER_DONE);
+    ck_assert(by == who ? trio.m[who].removed
+                        : engine_was_removed(trio.m[by].engine, trio.m[who].id));
     while (!trio.m[who].removed)
         trio_pause();
     trio_stop(who);
