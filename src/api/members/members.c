@@ -7,9 +7,12 @@
 
 #include <inttypes.h>
 
-static void list(const struct roll *t, struct api_reply *reply)
+/* Clients choose a member by this response, so it says if writes would fail here. */
+static void list(const struct roll *t, struct engine *e, struct api_reply *reply)
 {
     struct buf *b = &reply->body;
+    if (!engine_has_quorum(e) || engine_has_other_data(e))
+        buf_lit(&reply->headers, "X-Copse-Quorum: false\r\n");
     reply->status = 200;
     reply->type = API_TYPE_JSON;
     buf_lit(b, "{\"members\":[");
@@ -60,7 +63,7 @@ static void members_handle(const struct api_call *call, struct api_result *out)
         struct roll t;
         roll_read(&t, call->api->engine);
         if (name.len == 0)
-            list(&t, reply);
+            list(&t, call->api->engine, reply);
         else if (span_eq(name, SPAN("leader")))
             show_leader(&t, call->api->engine, reply);
         else

@@ -194,6 +194,7 @@ enum exit_status lock_run(struct session *s, const struct opts *o)
     uint64_t sent_ns = 0;
     enum exit_status status = check_arguments(o);
 
+    s->client.spreads = true;
     if (status == EXIT_FINE)
         status = session_open(s, false);
     if (status == EXIT_FINE && joins_pull(s, o->args[0]))

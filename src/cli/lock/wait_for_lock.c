@@ -62,6 +62,7 @@ static bool sync_members(struct waiting *w, struct fail *f)
         w->synced = client_sync(&w->session->client, f) == 0 || !f->connection || f->no_endpoints;
     else
         w->synced = true;
+    client_find_live(&w->session->client); /* now, so that it takes none of the lease's time */
     return w->synced;
 }
 

@@ -48,7 +48,7 @@ static bool check_member(struct session *s, const json_t *m)
     const json_t *urls = json_object_get(m, "clientURLs");
     const char *id = member_text(m, "id");
     struct buf all = {0};
-    bool healthy = false;
+    bool healthy = false, only_https = false;
     json_t *one;
     size_t i;
 
@@ -57,10 +57,12 @@ static bool check_member(struct session *s, const json_t *m)
         return false;
     }
     json_array_foreach(urls, i, one)
+        only_https |= s->client.wants_https && endpoints_is_https(json_text(one));
+    json_array_foreach(urls, i, one)
     {
         const char *url = json_text(one);
 
-        if (!probe(s, id, url, &healthy))
+        if ((only_https && !endpoints_is_https(url)) || !probe(s, id, url, &healthy))
             continue;
         printf(healthy ? "member %s is healthy: got healthy result from %s\n"
                        : "member %s is unhealthy: got unhealthy result from %s\n",

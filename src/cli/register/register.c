@@ -149,6 +149,7 @@ enum exit_status register_run(struct session *s, const struct opts *o)
 {
     enum exit_status status = check_arguments(o);
 
+    s->client.spreads = true;
     if (status == EXIT_FINE)
         status = session_open(s, false);
     if (status != EXIT_FINE)

@@ -28,7 +28,7 @@ void client_stop_clock(struct client *c)
     c->has_deadline = false;
 }
 
-static uint64_t deadline_ns(const struct client *c)
+uint64_t client_deadline_ns(const struct client *c)
 {
     return num_min(c->has_deadline ? c->deadline_ns : UINT64_MAX,
                    c->limit_ns > 0 ? c->limit_ns : UINT64_MAX);
@@ -43,7 +43,7 @@ void client_limit_time(struct client *c, int64_t timeout_ns)
 
 bool client_has_time(const struct client *c)
 {
-    return clock_mono_ns(&clock_system) < deadline_ns(c);
+    return clock_mono_ns(&clock_system) < client_deadline_ns(c);
 }
 
 bool client_reload_password(struct client *c)
@@ -162,7 +162,7 @@ static int one_exchange(struct client *c, const struct endpoint *to, const char 
         .changes = is_change(r),
         .cluster_id = c->cluster.id,
         .keeps_connection = c->is_lasting,
-        .deadline_ns = deadline_ns(c) < UINT64_MAX ? deadline_ns(c) : 0,
+        .deadline_ns = client_deadline_ns(c) < UINT64_MAX ? client_deadline_ns(c) : 0,
         .patience_ns = c->is_patient || !c->has_deadline ? timeout_ns : 0,
         .idles = r->wait,
     };
@@ -200,6 +200,12 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
         }
         buf_clear(&url);
         buf_span(&url, buf_as_span(&out->location));
+        if (c->wants_https && endpoints_is_https(to->root) && !endpoints_is_https(buf_cstr(&url))) {
+            buf_printf(&f->text, "client: %s redirects to a URL that is not https", to->text);
+            f->final = is_change(r);
+            rc = ERR_NET;
+            break;
+        }
     }
     buf_fini(&url);
     return rc;
@@ -260,7 +266,8 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
 {
     int rc = follow(c, to, r, out, f);
 
-    if (rc == 0 && client_take_new_cluster(c, out, deadline_ns(c)) && refusal_is_own_503(out))
+    if (rc == 0 && client_take_new_cluster(c, out, client_deadline_ns(c)) &&
+        refusal_is_own_503(out))
         rc = follow(c, to, r, out, f);
     if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))
         rc = follow(c, to, r, out, f);
@@ -279,6 +286,8 @@ void client_name_refused_user(const struct client *c, const struct http_reply *r
 static int take_response(struct client *c, const struct http_reply *reply, struct fail *f)
 {
     c->last_status = reply->status;
+    c->lacks_quorum = reply->lacks_quorum;
+    c->seeks_live = false;
     buf_clear(&c->lacks);
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
     show_warning(&reply->warning);
@@ -342,16 +351,33 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
     return ERR_NET;
 }
 
+void client_find_live(struct client *c)
+{
+    const struct client_request list = {.method = "GET", .path = SPAN("/v2/members")};
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    uint64_t pause_ms = 0;
+
+    /* After a failure the write is still sent: a gateway may refuse only this read. */
+    if (c->seeks_live && c->endpoints.count > 1)
+        (void)ask_in_turn(c, &list, &reply, &pause_ms, &f);
+    c->seeks_live = false;
+    http_reply_fini(&reply);
+    fail_fini(&f);
+}
+
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f)
 {
+    if (is_change(r) && !r->renews)
+        client_find_live(c);
     for (unsigned pauses = 0;; pauses++) {
         uint64_t pause_ms = 0;
         int rc = ask_in_turn(c, r, out, &pause_ms, f);
         bool can_repeat = !(is_change(r) && f->sent) && !f->final && !f->begun;
 
         if (pause_ms == 0 || !can_repeat || pauses == PAUSES_MAX ||
-            clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= deadline_ns(c))
+            clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= client_deadline_ns(c))
             return rc;
         if (!http_pause(c->http, (int)pause_ms)) {
             fail_clear(f);

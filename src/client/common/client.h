@@ -18,6 +18,10 @@ struct client {
     struct followed_cluster cluster; /* the first one that has answered */
     bool has_warned_of_cluster;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
+    bool lacks_quorum; /* as the last response says */
+    bool wants_https;  /* all given endpoints are https */
+    bool spreads;      /* it watches or holds a lease, so client_sync chooses a member by chance */
+    bool seeks_live;   /* client_find_live has yet to choose an endpoint */
     bool debug;
     int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
     bool is_patient;           /* responses may take long: no time limit while the server lives */
@@ -45,6 +49,7 @@ struct client_request {
                    head was there, it fails with BEGUN: who waits knows best from where to go on */
     bool lines; /* see http_call */
     bool prompt; /* its head must come in time, even if it waits */
+    bool renews; /* a lease, which must not wait for client_find_live */
     const char *header;
 };
 
@@ -53,6 +58,8 @@ void client_start_clock(struct client *c, int64_t timeout_ns);
 void client_stop_clock(struct client *c);
 /* Lowers `limit_ns` to TIMEOUT_NS from now. */
 void client_limit_time(struct client *c, int64_t timeout_ns);
+/* When the clock or the limit ends requests; UINT64_MAX: never. */
+uint64_t client_deadline_ns(const struct client *c);
 /* Whether a request can still be made before the clock or the limit ends it. */
 bool client_has_time(const struct client *c);
 
@@ -65,6 +72,10 @@ bool client_reload_password(struct client *c);
  * not known. After Retry-After it waits and asks again, while it has time. */
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f) CP_MUST_CHECK;
+
+/* If `seeks_live` is set, pins an endpoint that answers a read. A write cannot look for one itself,
+ * because it is not repeated after an error of a gateway. client_do does this before a write. */
+void client_find_live(struct client *c);
 
 /* If the response refuses the password, names the user in `f->lack`. client_do does this itself. */
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,
@@ -90,7 +101,14 @@ void client_begin(const struct client *c, const struct endpoint *to, const struc
 /* With --debug: prints the endpoints. */
 void client_show_endpoints(const struct client *c);
 
-/* Asks for the members and takes their client URLs for endpoints. */
+/* Asks all endpoints of LIST, which is not empty, for a second at most. Returns the position of the
+ * best one, or `list->count` if none answers. One with a quorum is best. Among equals, a client
+ * that spreads takes the first in LIST, and any other client the fastest. KNOWN is the position of
+ * the endpoint that has sent the last response and is not asked again, or `list->count`. */
+size_t client_choose(const struct client *c, const struct endpoints *list, size_t known);
+
+/* Asks for the members, takes their client URLs for endpoints, and pins one that works. If none
+ * does, the endpoints stay as they are. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
 /* For a process that keeps running while members come and go: calls client_sync, at most twice
  * a minute. Takes `timeout_ns` at most. After a failure the known endpoints remain. */

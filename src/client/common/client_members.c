@@ -5,25 +5,81 @@
 #include "client/common/members.h"
 #include "client/common/reply.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 
 #define SYNC_EACH_S 30
 
-static int list_client_urls(struct client *c, struct endpoints *found, struct fail *f)
+static int add_client_urls(json_t *members, bool only_https, struct endpoints *found,
+                           struct fail *f)
 {
-    json_t *members = NULL, *m, *url;
+    json_t *m, *url;
     size_t i, k;
-    int rc = members_list(c, &members, f);
+    int rc = 0;
 
     json_array_foreach(members, i, m)
     {
         json_array_foreach(json_object_get(m, "clientURLs"), k, url)
         {
-            if (rc == 0)
+            if (rc == 0 && (!only_https || endpoints_is_https(json_text(url))))
                 rc = endpoints_add(found, span_of(json_text(url)), &f->text);
         }
     }
+    return rc;
+}
+
+static int list_client_urls(struct client *c, struct endpoints *found, struct fail *f)
+{
+    json_t *members = NULL;
+    int rc = members_list(c, &members, f);
+
+    if (rc == 0 && c->wants_https)
+        rc = add_client_urls(members, true, found, f);
+    if (rc == 0 && found->count == 0)
+        rc = add_client_urls(members, false, found, f);
     json_decref(members);
+    return rc;
+}
+
+/* Once for the process, which may have a client in each thread. */
+static void warn_of_http(const struct client *c, const struct endpoint *chosen)
+{
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+
+    if (c->wants_https && !endpoints_is_https(chosen->root) && !c->is_etcdctl &&
+        !atomic_flag_test_and_set(&has_warned))
+        fprintf(stderr,
+                "Warning: the members advertise no https URL, so %s is used without TLS. Correct "
+                "their --advertise-client-urls, or give --no-sync.\n",
+                chosen->text);
+}
+
+/* An address that no member advertises is left if possible, although it has answered: it may be a
+ * proxy that is read-only, limits bodies, or hides the client's certificate. */
+static int move_to_members(struct client *c, const struct endpoints *advertised, struct fail *f)
+{
+    struct endpoints all = {0};
+    int rc = endpoints_add_missing(&all, advertised, &f->text);
+
+    if (rc == 0)
+        rc = endpoints_add_missing(&all, &c->given, &f->text);
+
+    bool is_news = !endpoints_equal(&c->endpoints, &all);
+    size_t at = endpoints_find(advertised, &c->endpoints.items[c->pinned]);
+
+    if (at == advertised->count || c->lacks_quorum || (c->spreads && is_news))
+        at = client_choose(c, advertised, at);
+    if (rc == 0 && at < advertised->count) {
+        if (is_news) {
+            struct endpoints old = c->endpoints;
+
+            c->endpoints = all;
+            all = old;
+        }
+        c->pinned = endpoints_find(&c->endpoints, &advertised->items[at]);
+        warn_of_http(c, &advertised->items[at]);
+    }
+    endpoints_fini(&all);
     return rc;
 }
 
@@ -48,14 +104,7 @@ int client_sync(struct client *c, struct fail *f)
     }
     endpoints_shuffle(&found);
     if (rc == 0)
-        rc = endpoints_add_missing(&found, &c->given, &f->text);
-    if (rc == 0 && !endpoints_equal(&c->endpoints, &found)) {
-        struct endpoints old = c->endpoints;
-
-        c->endpoints = found;
-        c->pinned = 0;
-        found = old;
-    }
+        rc = move_to_members(c, &found, f);
     endpoints_fini(&found);
     return rc;
 }

@@ -9,6 +9,12 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
+
+bool endpoints_is_https(const char *url)
+{
+    return strncasecmp(url, "https:", 6) == 0;
+}
 
 void endpoints_fini(struct endpoints *e)
 {
@@ -154,6 +160,29 @@ int endpoints_add_list(struct endpoints *e, const char *list, struct buf *why)
             return rc;
         rest = span_from(rest, comma + 1);
     }
+}
+
+size_t endpoints_find(const struct endpoints *e, const struct endpoint *one)
+{
+    const char *path = one->path + strspn(one->path, "/");
+
+    for (size_t i = 0; i < e->count; i++) {
+        const struct endpoint *other = &e->items[i];
+
+        if (strcasecmp(other->root, one->root) == 0 &&
+            strcmp(other->path + strspn(other->path, "/"), path) == 0)
+            return i;
+    }
+    return e->count;
+}
+
+size_t endpoints_count_https(const struct endpoints *e)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; i < e->count; i++)
+        n += endpoints_is_https(e->items[i].root);
+    return n;
 }
 
 void endpoints_shuffle(struct endpoints *e)

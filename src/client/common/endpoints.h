@@ -20,6 +20,9 @@ struct endpoints {
     size_t count;
 };
 
+/* Whether URL begins with "https:", in any case. */
+bool endpoints_is_https(const char *url);
+
 void endpoints_fini(struct endpoints *e);
 /* Appends one entry, without the blanks around it; one without a scheme is http. Returns 0, or
  * ERR_USAGE with Go's words in WHY (`parse "x": missing protocol scheme`). */
@@ -29,6 +32,9 @@ int endpoints_add_list(struct endpoints *e, const char *list, struct buf *why) C
 /* Appends the entries of OTHERS that E does not have. */
 int endpoints_add_missing(struct endpoints *e, const struct endpoints *others,
                           struct buf *why) CP_MUST_CHECK;
+/* Returns the position of the entry that names the same place as ONE, or `e->count`. */
+size_t endpoints_find(const struct endpoints *e, const struct endpoint *one);
+size_t endpoints_count_https(const struct endpoints *e);
 void endpoints_shuffle(struct endpoints *e);
 /* Whether both hold the same texts, in any order. */
 bool endpoints_equal(const struct endpoints *a, const struct endpoints *b);

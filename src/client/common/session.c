@@ -116,11 +116,7 @@ int session_check_tls(const struct session *s, struct buf *why)
 /* Over https a certificate may be asked for. */
 static void tell_left_out(const struct session *s, struct buf *left_out)
 {
-    bool https = false;
-
-    for (size_t i = 0; i < s->client.endpoints.count; i++)
-        https = https || strncasecmp(s->client.endpoints.items[i].root, "https:", 6) == 0;
-    if (https && left_out->len > 0)
+    if (endpoints_count_https(&s->client.endpoints) > 0 && left_out->len > 0)
         fprintf(stderr,
                 "COPSE_CERT_FILE and COPSE_KEY_FILE are left out: %s; the client's own are "
                 "COPSE_CLIENT_CERT_FILE and COPSE_CLIENT_KEY_FILE\n",
@@ -219,6 +215,12 @@ static enum exit_status sync_endpoints(struct session *s)
     return status;
 }
 
+static void take_given_endpoints(struct client *c)
+{
+    endpoints_shuffle(&c->endpoints);
+    c->wants_https = endpoints_count_https(&c->endpoints) == c->endpoints.count;
+}
+
 enum exit_status session_open(struct session *s, bool with_sync)
 {
     struct buf why = {0};
@@ -248,9 +250,10 @@ enum exit_status session_open(struct session *s, bool with_sync)
     struct http_tls tls = tls_of(s, &left_out);
 
     tell_left_out(s, &left_out);
-    endpoints_shuffle(&s->client.endpoints);
+    take_given_endpoints(&s->client);
     s->client.http = http_new(&tls);
     s->client.is_etcdctl = session_is_etcdctl(s);
+    s->client.seeks_live = opts_flag(s->global, "no-sync") && !s->client.is_etcdctl;
     s->client.debug = opts_flag(s->global, "debug");
     s->client.header_timeout_ns = opts_int(s->global, "timeout");
     if (with_sync && !opts_flag(s->global, "no-sync")) {
@@ -265,7 +268,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
 
 enum exit_status session_open_lasting(struct session *s)
 {
-    s->client.is_lasting = true;
+    s->client.is_lasting = s->client.spreads = true;
     return session_open(s, false);
 }
 
@@ -279,6 +282,9 @@ void session_copy(const struct session *s, struct session *out)
     out->client = (struct client){
         .http = http_new(&tls),
         .cluster = {.id = c->cluster.id},
+        .wants_https = c->wants_https,
+        .spreads = c->spreads,
+        .seeks_live = c->seeks_live,
         .debug = c->debug,
         .header_timeout_ns = c->header_timeout_ns,
         .is_lasting = c->is_lasting,
@@ -300,7 +306,7 @@ int session_find_members(struct session *s, struct fail *f)
         f->connection = read_endpoints(s, &f->text) != 0;
         if (f->connection)
             return ERR_NET;
-        endpoints_shuffle(&c->endpoints);
+        take_given_endpoints(c);
     }
     if (opts_flag(s->global, "no-sync"))
         return 0;

@@ -50,6 +50,7 @@ struct http_reply {
     struct buf cluster_id, etcd_index; /* X-Etcd-…; empty when absent */
     struct buf etag;
     struct buf at, pulse, lacks; /* X-Copse-… */
+    bool lacks_quorum;           /* X-Copse-Quorum: false */
     struct buf location, retry_after;
     struct buf warning; /* the header, as it came */
 };

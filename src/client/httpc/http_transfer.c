@@ -46,6 +46,7 @@ static void take_head(struct http_transfer *t)
     t->headers_done = true;
     t->has_lines =
         r->status == 200 && ((t->lines && is_ndjson) || (t->http->in_pieces && is_chunked));
+    r->lacks_quorum = span_eq(response_head_find(&t->head, "X-Copse-Quorum"), SPAN("false"));
     buf_span(&r->pulse, response_head_find(&t->head, "X-Copse-Pulse"));
     buf_span(&r->lacks, response_head_find(&t->head, "X-Copse-Lacks"));
     buf_span(&r->at, response_head_find(&t->head, "X-Copse-At"));

@@ -79,6 +79,7 @@ static int ask(struct lease *l, const struct client_request *like, struct event_
     buf_printf(&path, "/v2/leases%s", l->key.ptr[0] == '/' ? "" : "/");
     buf_span(&path, buf_as_span(&l->key));
     r.path = buf_as_span(&path);
+    r.renews = strcmp(r.method, "PUT") == 0;
 
     int rc = client_do(l->client, &r, &reply, f);
 

@@ -179,6 +179,7 @@ static enum exit_status rollout_run(struct session *s, const struct opts *o)
     struct buf directory = {0};
     enum exit_status status = check_options(s, o);
 
+    s->client.spreads = wait_ms > 0;
     if (status == EXIT_FINE)
         status = session_open(s, false);
     if (status != EXIT_FINE)

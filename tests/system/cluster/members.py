@@ -18,10 +18,9 @@ import threading
 import urllib.request
 
 from lib import harness
-from lib.client import JSON, Client
+from lib.client import JSON
 from lib.cluster import Cluster, FAST
 from lib.harness import wait_for
-from lib.loop import Loop, looping
 from lib.member import Member, copse, free_url
 from lib.ports import refusing_port
 
@@ -551,19 +550,42 @@ def test_mistakes():
         g.start(b)
 
 
-def test_a_removed_follower_finishes_its_writes():
-    """Each write is done, or is refused so that the client can send it elsewhere."""
-    with Cluster(3, "--election-timeout", "2000") as g:
+def test_a_removed_member_can_be_killed_at_once():
+    """Three shrink to one. The leader, a follower and the subject itself are asked, and the subject may lead."""
+    for asks, last_leads in ("the last", True), ("the last", False), ("the subject", False):
+        with Cluster(3, "--election-timeout", "2000") as g:
+            g.start()
+            is_voter_everywhere(g, g.all)
+            leader = g.leader()
+            last = next(m for m in g.all if (m is leader) == last_leads)
+            wait_for(lambda last=last: copse("--endpoints", last.url, "status")[0] == 0, "not all members have a vote")
+            for gone in (m for m in g.all if m is not last):
+                (last if asks == "the last" else gone).ctl("member", "remove", gone.name)
+                gone.kill()
+            last.insist("/after", "1")
+
+
+def test_a_removal_that_needs_its_subject_times_out():
+    """The subject helps to commit its removal, but the others have no majority without it while the third member is away."""
+    with Cluster(3, "--election-timeout", "2000", "--strict-reconfig-check=false") as g:
         g.start()
         is_voter_everywhere(g, g.all)
-        leader, statuses = g.leader(), set()
-        gone = next(m for m in g.all if m is not leader)
-        writer = Client(gone.url)
-        with looping(Loop(lambda: statuses.add(writer.try_ask("POST", "/v2/keys/queue", "value=x").status)) for _ in range(3)):
-            wait_for(lambda: 201 in statuses, "no write is taken")
-            leader.ctl("member", "remove", gone.name)
-            assert gone.ended() == 0
-        assert 500 not in statuses, statuses
+        leader = g.leader()
+        gone, away = (m for m in g.all if m is not leader)
+        away.stop()
+        code, text = copse("--no-sync", "--endpoints", leader.url, "member", "remove", gone.name)  # with the default time limits
+        assert code == 1 and "request timed out; keep the member running" in text, text
+        code, text = copse("--no-sync", "--endpoints", leader.url, "--total-timeout", "3s", "member", "remove", away.name)
+        assert code == 1 and "context deadline exceeded" in text and "Keep the member running" in text, text
+
+
+def test_a_member_says_that_it_lacks_a_quorum():
+    with Cluster(2) as g:
+        g.start()
+        a, b = g.all
+        wait_for(lambda: "X-Copse-Quorum" not in a.ask("GET", "/v2/members").headers, "the member finds no quorum")
+        b.kill()
+        wait_for(lambda: a.ask("GET", "/v2/members").headers["X-Copse-Quorum"] == "false", "the member does not miss its quorum")
 
 
 def test_former_members_are_not_called():

@@ -1,0 +1,78 @@
+/* Chooses one of the URLs that the members advertise: see client_choose in client.h. */
+#include "client/common/client.h"
+
+#include "base/clock.h"
+#include "base/hex.h"
+#include "base/mem.h"
+#include "base/num.h"
+
+#include <strings.h>
+
+#define CHOICE_NS ((uint64_t)NS_PER_S)
+#define ASKED_MAX 64 /* more endpoints than these count as silent */
+
+/* From worst to best. An endpoint that has yet to answer may still have a quorum. */
+enum rank { RANK_SILENT, RANK_NO_QUORUM, RANK_PENDING, RANK_QUORUM };
+
+static enum rank rank_of(const struct client *c, const struct http_exchange *x)
+{
+    uint64_t id;
+    bool is_foreign = c->cluster.id != 0 && hex_u64(buf_as_span(&x->reply.cluster_id), &id) &&
+                      id != c->cluster.id;
+
+    if (x->rc != 0 || x->reply.status != 200 || is_foreign)
+        return RANK_SILENT;
+    return x->reply.lacks_quorum ? RANK_NO_QUORUM : RANK_QUORUM;
+}
+
+/* A client that spreads lets no endpoint overtake a pending one, or else a whole fleet would choose
+ * the nearest member. */
+static size_t find_best(const struct client *c, const enum rank *ranks, size_t count)
+{
+    enum rank enough = c->spreads ? RANK_PENDING : RANK_QUORUM;
+    size_t best = 0;
+
+    for (size_t i = 1; i < count && ranks[best] < enough; i++) {
+        if (ranks[i] > ranks[best])
+            best = i;
+    }
+    return best;
+}
+
+size_t client_choose(const struct client *c, const struct endpoints *list, size_t known)
+{
+    const struct client_request read = {.method = "GET", .path = SPAN("/v2/members")};
+    struct http_many *many =
+        http_many_new_servers(c->http, (unsigned)num_min(list->count, ASKED_MAX));
+    enum rank *ranks = mem_zalloc(list->count * sizeof(*ranks));
+    struct client guest = *c;
+    struct http_exchange *x;
+    uint64_t now_ns = clock_mono_ns(&clock_system);
+    /* Half of the time that is left is kept for the command. */
+    uint64_t end_ns = now_ns + num_min(CHOICE_NS, num_excess(client_deadline_ns(c), now_ns) / 2);
+    size_t best;
+
+    guest.user = NULL; /* seen from here, an advertised address may be a stranger's */
+    for (size_t i = 0; i < list->count; i++) {
+        const struct endpoint *to = &list->items[i];
+        bool is_usable = endpoints_is_https(to->root) || strncasecmp(to->root, "http:", 5) == 0;
+
+        if (i == known) {
+            ranks[i] = c->lacks_quorum ? RANK_NO_QUORUM : RANK_QUORUM;
+        } else if (is_usable && (x = http_many_idle(many)) != NULL) {
+            ranks[i] = RANK_PENDING;
+            x->user = &ranks[i];
+            x->call = (struct http_call){.deadline_ns = end_ns};
+            client_begin(&guest, to, &read, many, x);
+        }
+    }
+    while (ranks[best = find_best(c, ranks, list->count)] == RANK_PENDING) {
+        x = http_many_wait(many);
+        *(enum rank *)x->user = rank_of(c, x);
+    }
+    if (ranks[best] == RANK_SILENT)
+        best = list->count;
+    http_many_free(many);
+    mem_free(ranks);
+    return best;
+}
