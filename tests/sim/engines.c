@@ -83,7 +83,7 @@ static void count_moment(uint64_t at)
 void sim_run_until(uint64_t end)
 {
     struct item it;
-    while (sim->queued > 0 && sim->queue[0].at < end && sim_pop(&it)) {
+    while (sim->agenda.n > 0 && sim->agenda.entries[0].at < end && sim_pop(&it)) {
         count_moment(it.at);
         sim->now = it.at;
         happen(&it);
@@ -132,7 +132,7 @@ static void reset(void)
     memset(sim->watch, 0, sizeof(sim->watch));
     memset(sim->key_modified, 0, sizeof(sim->key_modified));
     memset(sim->term_leader, 0, sizeof(sim->term_leader));
-    sim->now = sim->order = sim->floor = sim->jumped_at = 0;
+    sim->now = sim->floor = sim->jumped_at = 0;
     sim->n_ops = 0;
     sim->healed = sim->settling = sim->reshaping = false;
     sim->inside = NULL;

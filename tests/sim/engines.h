@@ -21,6 +21,7 @@
 
 #include "data/codec/render.h"
 #include "consensus_look.h"
+#include "simulation.h"
 #include "cluster/engine/parts_priv.h"
 #include "storage/disk/wal.h"
 #include "faultio.h"
@@ -66,7 +67,7 @@ enum happening {
 };
 
 struct item {
-    uint64_t at, order;
+    uint64_t at;
     enum happening what;
     unsigned who; /* member, client or watch */
     uint64_t
@@ -235,15 +236,14 @@ struct totals {
 
 struct sim_world {
     struct sim_options opt;
-    uint64_t seed, random, now, order;
+    uint64_t seed, random, now;
     uint64_t chaos_end, settle_at, end;
     bool reshaping;        /* a command about members is under way */
     bool healed, settling; /* no faults any more; no requests any more */
     unsigned old;          /* the member that begins as an older program; 0: none */
     uint64_t upgrade_at;   /* until it is replaced by this one */
     uint64_t roll_at;      /* healed: the leader is told to end; NEVER: not in this run */
-    struct item *queue;
-    size_t queued, queue_cap;
+    struct agenda agenda;
     struct weather weather;
     unsigned founders, used;
     uint64_t cluster_id;
@@ -290,7 +290,6 @@ void mistakes_run(void);
 uint64_t sim_random(void);
 uint64_t sim_below(uint64_t n); /* 0 … n - 1; 0 for 0 */
 bool sim_chance(unsigned permille);
-uint64_t sim_mix(uint64_t h, uint64_t v);
 uint64_t sim_hash(uint64_t h, struct span s);
 void sim_push(struct item it);
 bool sim_pop(struct item *out);

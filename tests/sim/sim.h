@@ -10,6 +10,7 @@
 #include "cluster/consensus/consensus.h"
 #include "cluster/consensus/peer_message.h"
 #include "consensus_look.h"
+#include "simulation.h"
 
 #include <setjmp.h>
 #include <stdbool.h>
@@ -29,7 +30,7 @@ enum event_type {
 };
 
 struct event_item {
-    uint64_t at, order;
+    uint64_t at;
     enum event_type type;
     unsigned node;
     uint64_t life; /* of the node; events of an earlier life are dropped */
@@ -97,9 +98,8 @@ struct sim_options {
 
 struct world {
     struct sim_options opt;
-    uint64_t seed, random, now, events_pushed;
-    struct event_item *queue;
-    size_t queued, queue_cap;
+    uint64_t seed, random, now;
+    struct agenda agenda;
     struct node nodes[NODES + 1]; /* from 1 */
     unsigned nodes_used;
     /* weather */
@@ -134,7 +134,6 @@ extern struct world *const sim;
 uint64_t sim_random(void);
 unsigned sim_below(unsigned n); /* 0 … n - 1; 0 for 0 */
 bool sim_chance(unsigned permille);
-uint64_t sim_mix(uint64_t h, uint64_t v);
 void sim_push(struct event_item e);
 bool sim_pop(struct event_item *out);
 void sim_drop(struct event_item *e); /* frees what it owns */

@@ -189,7 +189,7 @@ int main(int argc, char **argv)
         bad += broken;
     }
     reset(0, broken);
-    mem_free(sim->queue);
+    agenda_fini(&sim->agenda);
     printf("seeds %lu..%lu: %u bad; %lu calls, %lu committed, %lu acked, %lu elections, "
            "%lu changes, %lu transfers, %lu installs, %lu crashes, %lu times forgotten\n",
            from, to, bad, sim->total.calls, sim->total.committed, sim->total.acked,

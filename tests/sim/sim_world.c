@@ -10,10 +10,7 @@ struct world *const sim = &the_world;
 
 uint64_t sim_random(void)
 {
-    sim->random ^= sim->random << 13;
-    sim->random ^= sim->random >> 7;
-    sim->random ^= sim->random << 17;
-    return sim->random * 0x2545F4914F6CDD1DULL;
+    return simulation_random(&sim->random);
 }
 
 unsigned sim_below(unsigned n)
@@ -26,48 +23,14 @@ bool sim_chance(unsigned permille)
     return sim_below(1000) < permille;
 }
 
-uint64_t sim_mix(uint64_t h, uint64_t v)
-{
-    h ^= v + 0x9e3779b97f4a7c15ULL + (h << 6) + (h >> 2);
-    h *= 0xff51afd7ed558ccdULL;
-    return h ^ (h >> 32);
-}
-
-static bool before(const struct event_item *a, const struct event_item *b)
-{
-    return a->at < b->at || (a->at == b->at && a->order < b->order);
-}
-
 void sim_push(struct event_item e)
 {
-    e.order = ++sim->events_pushed;
-    if (sim->queued == sim->queue_cap) {
-        sim->queue_cap = sim->queue_cap == 0 ? 256 : sim->queue_cap * 2;
-        sim->queue = mem_realloc(sim->queue, sim->queue_cap * sizeof *sim->queue);
-    }
-    size_t i = sim->queued++;
-    for (; i > 0 && before(&e, &sim->queue[(i - 1) / 2]); i = (i - 1) / 2)
-        sim->queue[i] = sim->queue[(i - 1) / 2];
-    sim->queue[i] = e;
+    agenda_push(&sim->agenda, e.at, &e, sizeof(e));
 }
 
 bool sim_pop(struct event_item *out)
 {
-    if (sim->queued == 0)
-        return false;
-    *out = sim->queue[0];
-    struct event_item last = sim->queue[--sim->queued];
-    size_t i = 0;
-    for (size_t child; (child = 2 * i + 1) < sim->queued; i = child) {
-        if (child + 1 < sim->queued && before(&sim->queue[child + 1], &sim->queue[child]))
-            child++;
-        if (!before(&sim->queue[child], &last))
-            break;
-        sim->queue[i] = sim->queue[child];
-    }
-    if (sim->queued > 0)
-        sim->queue[i] = last;
-    return true;
+    return agenda_pop(&sim->agenda, out, sizeof(*out));
 }
 
 void sim_drop(struct event_item *e)
