@@ -70,8 +70,7 @@ tests/sim/sim_engines: AM_LDFLAGS += -Wl,--wrap=_exit,--wrap=rand_u64,--wrap=con
 	-Wl,--wrap=consensus_forget,--wrap=consensus_snapshot_owed \
 	-Wl,--wrap=wal_append,--wrap=render_event,--wrap=cluster_time_now,--wrap=cluster_time_start,--wrap=cluster_time_skip
 
-# The client without the server, and the whole program for many short runs.
-$(call program,tests/system/ctl/ctl_only,tests/system/ctl/ctl_only.c,$(commands_archives))
+# The whole program, for many short runs.
 $(call program,tests/lib/fork_server,tests/lib/fork_server.c,src/main.$(OBJEXT) $(src_copse_LDADD))
 tests/lib/fork_server: AM_LDFLAGS += -Wl,--wrap=main
 

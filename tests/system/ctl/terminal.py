@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # suites: address
-"""Asking for a password on a terminal: nothing is echoed, Ctrl-C ends with 255, the terminal is as before. Standard library
-only; the client is $CTL, or tests/system/ctl/ctl_only of the build directory."""
+"""Asking for a password on a terminal: nothing is echoed, Ctrl-C ends with 255, the terminal is as before."""
 import os
 import pty
 import sys
@@ -10,8 +9,7 @@ import termios
 from lib.harness import Skipped, check_names, restore_signals
 from system.ctl.replay import DEAD
 
-CTL = os.environ.get("CTL", "tests/system/ctl/ctl_only")
-WORDS = [CTL, "--endpoints", DEAD, "-u", "someone", "get", "/k"]
+WORDS = [os.environ["COPSE"], "--endpoints", DEAD, "-u", "someone", "get", "/k"]
 REFUSED = b"connect: connection refused"
 
 # name, what is typed at the prompt, exit status, what must be shown behind the prompt
@@ -78,9 +76,6 @@ def wrong(row):
 
 def main():
     restore_signals()
-    if not os.access(CTL, os.X_OK):
-        print("no client at " + CTL)
-        return 1
     try:
         for fd in pty.openpty():
             os.close(fd)
