@@ -5,8 +5,8 @@
  *                                   format 4 has ,"wall":…,"lease_clock":…,"stamp":…,"term":…
  *                                   behind the level: struct dump_clocks
  *   {"member":"…","role":"voter","name":"…","peers":["…"],"clients":["…"],"stamp":…,"origin":"…",
- *    "request":…}                   in the order of ids; only id and role when nothing more is
- * known; role none: not in the configuration yet
+ *    "request":…}                   in the order of ids; only id and role when nothing more
+ *                                   is known; role none: not in the configuration yet
  *   {"removed":"…"}                 ids of removed members, in order
  *   {"auth":true}                   once accounts were written: whether they count
  *   {"user":"…","roles":["…"],"hash":"…"}
@@ -29,11 +29,15 @@
  *
  * Bytes that are not UTF-8 stand as base64 under "file64", "dir64", "v64", "name64", "path64",
  * "json64", "published64", "lease64", "key64". A new member of a line or a new kind of line needs a
- * new format number; older formats are read as well. 1  no "removed", no role none 2  no accounts
- *   3  no clocks, no leases; refresh events. Still written for a cluster below feature level 2: its
- * members may be programs that read nothing newer
- *   4  no kept history. Still written at feature level 2, for the same reason
- *   5  no trials, no messages of changes. Still written at feature levels 3 and 4
+ * new format number. Older formats are read as well. Some are still written at a low feature level,
+ * because the members of such a cluster may be programs that read nothing newer.
+ *
+ *   format  lacks                                          written at feature level
+ *   1       "removed", and the role none
+ *   2       accounts
+ *   3       clocks and leases; it has events of refreshes  1
+ *   4       kept history                                   2
+ *   5       trials, and messages of changes                3 and 4
  */
 #pragma once
 

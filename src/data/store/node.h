@@ -27,7 +27,10 @@ enum node_flags {
 struct node {
     uint64_t created, modified;
     uint32_t value_len;
-    uint32_t version; /* changes since it was created, that one included; ends at its maximum */
+    /* Not a count of the writes to the key: a plain set makes a new node, and so begins again at 1.
+     * Only an update, a compare-and-swap or an increment raises it, up to its maximum.
+     * history/past_keep.c relies on that, to tell when a directory got its ttl. */
+    uint32_t version;
     uint16_t name_len;
     uint8_t flags; /* enum node_flags */
     uint8_t spare;
