@@ -8,19 +8,6 @@
 #include <stdint.h>
 #include <string.h>
 
-static inline void put_u8(char **at, unsigned v)
-{
-    CP_ASSERT(v <= UINT8_MAX);
-    *(*at)++ = (char)v;
-}
-
-static inline void put_u16(char **at, uint16_t v)
-{
-    v = htole16(v);
-    memcpy(*at, &v, sizeof(v));
-    *at += sizeof(v);
-}
-
 /* V: a length or a number that fits. */
 static inline void put_u32(char **at, size_t v)
 {
