@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/thread.h"
 #include "storage/disk/advice.h"
 #include "storage/disk/segment.h"
 #include "storage/disk/wal.h"
@@ -136,16 +137,14 @@ int spare_start(struct spare **out, const struct spare_conf *conf, struct err *e
     *out = s;
     if (conf->stepped)
         return 0;
-    int errnum = pthread_create(&s->thread, NULL, spare_main, s);
-    if (errnum != 0) {
+    int rv = thread_start(&s->thread, "wal-spare", spare_main, s, e);
+    if (rv != 0) {
         pthread_cond_destroy(&s->wake);
         pthread_cond_destroy(&s->ready);
         pthread_mutex_destroy(&s->lock);
         mem_free(s);
-        return err_thread(e, errnum, "a thread for the log");
     }
-    pthread_setname_np(s->thread, "wal-spare");
-    return 0;
+    return rv;
 }
 
 void spare_stop(struct spare *s)

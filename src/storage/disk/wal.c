@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/thread.h"
 #include "storage/disk/advice.h"
 #include "storage/disk/kept.h"
 #include "storage/disk/replay.h"
@@ -340,13 +341,10 @@ static int start_threads(struct wal *w, struct err *e)
     want_next(w);
     if (w->conf.stepped)
         return 0;
-    int errnum = pthread_create(&w->thread, NULL, wal_main, w);
-    if (errnum != 0) {
+    rv = thread_start(&w->thread, "wal", wal_main, w, e);
+    if (rv != 0)
         spare_stop(w->spare);
-        return err_thread(e, errnum, "a thread for the log");
-    }
-    pthread_setname_np(w->thread, "wal");
-    return 0;
+    return rv;
 }
 
 int wal_open(struct wal **out, const struct wal_conf *conf, struct wal_info *info, struct err *e)

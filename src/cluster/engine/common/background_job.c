@@ -1,5 +1,7 @@
 #include "cluster/engine/common/background_job.h"
 
+#include "base/thread.h"
+
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -24,7 +26,7 @@ int job_start(struct job_runner *r, struct job *j)
     j->mail.next = NULL;
     j->runner = r;
     if (!r->stepped)
-        return -pthread_create(&j->thread, NULL, job_main, j);
+        return thread_start(&j->thread, "job", job_main, j, NULL);
     struct job **last = &r->waiting;
     while (*last != NULL)
         last = &(*last)->next;
