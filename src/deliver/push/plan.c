@@ -187,6 +187,21 @@ static bool delete_node(struct planner *p)
     return true;
 }
 
+/* As with cp, a file that is pushed to a directory was most likely meant to go into it. */
+static bool refuse_file_for_directory(struct planner *p, struct span dir)
+{
+    const char *path = p->rules->path, *slash = strrchr(path, '/');
+    struct buf key = {0};
+
+    buf_span(&key, dir);
+    buf_printf(&key, "/%s", strcmp(path, "-") == 0 ? "NAME" : slash != NULL ? slash + 1 : path);
+    refuse(p, dir.len > 0 ? dir : SPAN("/"),
+           "is a directory on the server; to store the file in it, push to ");
+    preview_text(&p->plan->error, buf_as_span(&key));
+    buf_fini(&key);
+    return false;
+}
+
 /* The node ahead has the key of the entry ahead, but is of the other kind. */
 static bool change_kind(struct planner *p, const struct listing_node *n)
 {
@@ -194,12 +209,20 @@ static bool change_kind(struct planner *p, const struct listing_node *n)
         return refuse(p, n->key, "cannot become a value, because it has excluded keys");
     if (may_delete(p, n->key))
         return delete_node(p);
+    /* Below the top, --delete would also remove all other keys that the source lacks. */
+    if (p->entry != p->top)
+        return refuse(p, n->key,
+                      n->dir ? "is a directory on the server, but a value in the source; if its "
+                               "keys may go, remove it with copse rm -r"
+                             : "is a value on the server, but a directory in the source; if that "
+                               "value may go, remove it with copse rm");
     if (n->dir)
-        return refuse(p, n->key, "is a directory on the server; add --delete to make it a value");
+        return refuse_file_for_directory(p, n->key);
     return refuse(p, n->key,
-                  p->entry == p->top && p->top->line > 0
-                      ? "is a value on the server; " USE_RAW ", and --delete makes it a directory"
-                      : "is a value on the server; add --delete to make it a directory");
+                  p->top->line > 0
+                      ? "is a value on the server; " USE_RAW
+                        ", and --delete replaces the value with a directory"
+                      : "is a value on the server; --delete replaces that value with a directory");
 }
 
 /* Passes the node ahead, or an entry before it. */

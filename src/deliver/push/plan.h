@@ -29,7 +29,8 @@ struct push_plan {
 };
 
 struct push_rules {
-    bool deletes; /* --delete */
+    bool deletes;     /* --delete */
+    const char *path; /* of the source; "-" for standard input */
     struct exclude exclude;
     struct span message; /* may be empty */
 };

@@ -322,7 +322,8 @@ static enum exit_status read_options(struct push *p)
                                    .checks_documents = true};
     if (source_tree_read_options(o, &p->source, &e) != 0)
         return session_refuse(e.text);
-    p->rules = (struct push_rules){.deletes = opts_flag(o, "delete"), .exclude = p->source.exclude};
+    p->rules = (struct push_rules){
+        .deletes = opts_flag(o, "delete"), .path = o->args[0], .exclude = p->source.exclude};
     if (session_check_output(p->session) != EXIT_FINE ||
         message_option(o, &p->rules.message) != EXIT_FINE ||
         canary_run_init(&p->canaries, p->session, o) != EXIT_FINE)

@@ -101,8 +101,11 @@ def test_lists_kinds_and_ttl():
         assert "/web/z will expire" in push(m, {"list": [{"b": ["1"]}, {"c": "1"}], "value": "1", "z": {}}).stderr
         assert stored(m, "/web") == {"list": {"0": {"b": {"0": "1"}}, "1": {"c": "1"}}, "value": "1", "z": {"a": "1"}}
         assert "ttl" not in m.node("/web/value")
-        assert "/web/value is a value on the server; add --delete" in push(m, {"value": {"a": "1"}}, status=1).stderr
-        assert "/web/z is a directory on the server; add --delete" in push(m, {"z": "1"}, status=1).stderr
+        assert "/web/value is a value on the server, but" in push(m, {"value": {"a": "1"}}, status=1).stderr
+        refusal = push(m, {"z": "1"}, status=1).stderr
+        assert "/web/z is a directory on the server, but" in refusal and "--delete" not in refusal, refusal
+        refusal = m.ctl("push", save(m, "a.conf", b"x"), "/web/", status=1).stderr
+        assert "push to /web/a.conf; nothing" in refusal and "--delete" not in refusal, refusal
         m.put("/web/%FF")
         assert "not UTF-8" in push(m, {"a": "1"}, "--delete", status=1).stderr
         path = save(m, "bytes", bytes(range(256)))

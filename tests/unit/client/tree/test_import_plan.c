@@ -68,7 +68,8 @@ static const struct {
     {FILE("/d/x", "1") ALL("/"), ROOT(HAS("/d", "1")), true, "delete /d@7|set /d/x"},
     {DIR("/d") ALL("/"), ROOT(HAS("/d", "1")), true, "delete /d@7|make /d"},
     {FILE("/d", "1") ALL("/"), ROOT(HAS_DIR("/d", HAS("/d/x", "1"))), false,
-     "line 1: on the server /d is a directory; delete it, or use --delete"},
+     "line 1: on the server /d is a directory; delete it, or use --delete, which deletes every key "
+     "that the input lacks"},
     {FILE("/a", "") FILE("/d/x", "1"), ROOT(HAS("/a", "") "," HAS("/d", "1")), true,
      "line 2: on the server /d is a file; delete it"},
     /* a server that lists in another order */
