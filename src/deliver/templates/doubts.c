@@ -35,6 +35,13 @@ void doubts_of_ciphertext(const struct recipe *recipe, struct document *d)
     }
 }
 
+static bool looks_false(struct span text)
+{
+    while (text.len > 0 && isspace((unsigned char)text.ptr[text.len - 1]))
+        text.len--;
+    return span_eq_nocase(text, "false");
+}
+
 static const char *find_false_string(const struct recipe *recipe, const struct document_node *node)
 {
     if (node->place.is_secret && node->place.line == 0)
@@ -47,6 +54,11 @@ static const char *find_false_string(const struct recipe *recipe, const struct d
         span_eq_nocase(node->text, "false"))
         return "this is a string, which a template takes as true; write false in small letters "
                "and without quotes";
+    if (recipe->typing == RECIPE_TYPED && node->kind == DOCUMENT_STRING && node->place.line == 0 &&
+        !node->place.is_live && looks_false(node->text))
+        return "this key holds a string, which a template takes as true; store false in small "
+               "letters "
+               "and without a line end, as `copse set KEY false` does";
     if (recipe->typing == RECIPE_UNTYPED &&
         (span_eq(node->text, SPAN("false")) || span_eq(node->text, SPAN("null"))))
         return "--render gets false and null as strings, which count as true; add --typed, or "

@@ -260,13 +260,16 @@ def test_wrong_options(r):
 
 def test_warnings_go_to_a_terminal_or_once_to_the_log(r):
     r.store({"keys/tls": "false", "keys/x": "null", "a.yaml": "a: 'no'\nb: no\nc: Off\nd: 'false'", "a.env": "A=$B",
-             "b.env": 'A=False\nB=false\nC="false"'})
+             "b.env": 'A=False\nB=false\nC="false"', "flags/a": "False", "flags/b": "false\n", "flags/c": "false",
+             "flags/d": "false start"})
     for words, beginnings in [
         (["--render", "cat", "@/keys"], ["@/keys/tls: --render gets false and null as strings"]),
         (["--render", "cat", "--typed=false", "@/keys"], []),
         (["--render", "cat", "--typed", "@/keys"], []),
         (["--render", "cat", "--typed", "@/a.yaml"], ["@/a.yaml:2: no is a string", "@/a.yaml:3: off is a string"]),
         (["--render", "cat", "--typed", "@/b.env"], ["@/b.env:1: this is a string", "@/b.env:3: this is a string"]),
+        (["--render", "cat", "--typed", "@/flags"], ["@/flags/a: this key holds a string", "@/flags/b: this key holds a string"]),
+        (["--render", "cat", "--typed", "--live", "up=@/flags", "@/keys"], []),
         ([*JSON, "@/a.yaml"], []),
         ([*JSON, "@/a.env"], ["@/a.env:1: $NAME is not expanded"]),
     ]:
