@@ -2,7 +2,10 @@
 
 #include "client/common/when.h"
 
-static const struct opt_def export_defs[] = {WHEN_OPTION("at", "export the keys as they were")};
+static const struct opt_def export_defs[] = {
+    WHEN_OPTION("at", "export the keys as they were"),
+    {.name = "hidden", .kind = OPT_BOOL, .text = "also export the keys whose names begin with _"},
+};
 static const struct opt_def import_defs[] = {
     {.name = "delete",
      .kind = OPT_BOOL,
@@ -12,7 +15,7 @@ static const struct opt_def import_defs[] = {
 const struct ctl_command copy_commands[] = {
     {"export", "write keys as lines of JSON", "[dir...]",
      "Writes all keys of the directories, one line each, for import. The default is /.\n"
-     "   Keys that begin with _ are left out unless named.",
+     "   Keys that begin with _ are left out, unless you name them or give --hidden.",
      DEFS(export_defs), .run = export_run},
     {"import", "make keys equal to exported lines", "[file]",
      "Reads lines of export from the file or from standard input, checks them all, and\n"

@@ -5,6 +5,7 @@
 #include "base/proto/v2.h"
 #include "cli/copy/commands.h"
 #include "client/common/fetch_tree.h"
+#include "client/common/preview.h"
 #include "client/common/reply.h"
 #include "client/common/when.h"
 #include "client/tree/key_path.h"
@@ -21,7 +22,11 @@ struct exporter {
     struct session *session;
     json_t *lease_ttls; /* the seconds of each key that has a lease, by lease_name */
     struct buf name;
-    struct buf at; /* --at; empty: now */
+    struct buf at;     /* --at; empty: now */
+    bool hidden;       /* --hidden */
+    bool is_copse;     /* the server is not etcd, so it may know what is hidden */
+    uint64_t left_out; /* hidden keys */
+    struct buf first_left_out;
     struct buf out;
     uint64_t lines;
     struct progress_line progress;
@@ -56,6 +61,7 @@ static int fetch_leases(struct exporter *x, struct fail *f)
     bool has_none =
         reply.status == 404 || (reply.status == 503 && reply_code(&reply) == V2_NOT_SUPPORTED);
 
+    x->is_copse = reply.status != 404;
     if (rc == 0 && !has_none)
         rc = reply.status == 200 ? reply_json(&reply, &root, f) : reply_unexpected(&reply, f);
     json_array_foreach(json_object_get(root, "leases"), i, lease)
@@ -125,7 +131,9 @@ static enum exit_status export_dir(struct exporter *x, struct span dir)
     struct fail f = {0};
     struct listing nodes;
     struct listing_node node;
-    int rc = fetch_tree(&x->session->client, dir, at_or_now(x), &reply, &nodes, &f);
+    struct client *c = &x->session->client;
+    int rc = x->hidden ? fetch_tree_hidden(c, dir, at_or_now(x), true, &reply, &nodes, &f)
+                       : fetch_tree(c, dir, at_or_now(x), &reply, &nodes, &f);
     bool is_dir = false;
 
     while (rc == 0 && listing_next(&nodes, &node)) {
@@ -150,14 +158,58 @@ static enum exit_status export_dir(struct exporter *x, struct span dir)
     return status;
 }
 
+/* Whether the export of DIR has KEY. */
+static bool covers(const struct exporter *x, const struct buf *dir, struct span key)
+{
+    return x->hidden ? key_path_is_within(key, buf_as_span(dir))
+                     : key_path_is_listed(key, buf_as_span(dir));
+}
+
+/* Counts the hidden keys of DIRS[AT] that none of DIRS exports, and no earlier one has counted.
+ * The export is complete without this, so a server that refuses is not an error. */
+static void count_left_out(struct exporter *x, const struct buf *dirs, size_t count, size_t at)
+{
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    struct listing nodes;
+    struct listing_node node;
+    int rc = fetch_tree_hidden(&x->session->client, buf_as_span(&dirs[at]), at_or_now(x), false,
+                               &reply, &nodes, &f);
+
+    while (rc == 0 && listing_next(&nodes, &node)) {
+        bool counts = !node.dir || node.empty;
+
+        for (size_t i = 0; i < count && counts; i++)
+            counts = !covers(x, &dirs[i], node.key) &&
+                     !(i < at && key_path_is_within(node.key, buf_as_span(&dirs[i])));
+        if (counts && x->left_out++ == 0)
+            preview_text(&x->first_left_out, node.key);
+    }
+    listing_fini(&nodes);
+    http_reply_fini(&reply);
+    fail_fini(&f);
+}
+
+static void print_summary(struct exporter *x)
+{
+    fprintf(stderr, "%s: export: %llu line%s; hidden keys (_name) %s", x->session->program,
+            (unsigned long long)x->lines, x->lines == 1 ? "" : "s",
+            x->hidden ? "included" : "only where named");
+    if (x->left_out > 0)
+        fprintf(stderr, ": %llu left out, %s%s (add --hidden)", (unsigned long long)x->left_out,
+                x->left_out == 1 ? "" : "such as ", buf_cstr(&x->first_left_out));
+    fprintf(stderr, "; no users, roles or indexes\n");
+}
+
 /* Fills DIRS with the clean keys of the arguments. False: a key would be written twice. */
-static bool take_dirs(const struct opts *o, struct buf *dirs, size_t count)
+static bool take_dirs(const struct exporter *x, const struct opts *o, struct buf *dirs,
+                      size_t count)
 {
     for (size_t i = 0; i < count; i++)
         fetch_tree_clean_key(o->args_count > 0 ? o->args[i] : "/", &dirs[i]);
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < count; k++) {
-            if (i != k && key_path_is_listed(buf_as_span(&dirs[i]), buf_as_span(&dirs[k]))) {
+            if (i != k && covers(x, &dirs[k], buf_as_span(&dirs[i]))) {
                 fprintf(stderr, "%s is in %s already: name only one of them\n", buf_cstr(&dirs[i]),
                         buf_cstr(&dirs[k]));
                 return false;
@@ -182,23 +234,27 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
     for (size_t i = 0; i < count && status == EXIT_FINE; i++)
         status = export_dir(x, buf_as_span(&dirs[i]));
     progress_line_clear(&x->progress);
+
+    bool counts =
+        status == EXIT_FINE && !x->hidden && x->is_copse && !session_is_etcdctl(x->session);
+
+    for (size_t i = 0; counts && i < count; i++)
+        count_left_out(x, dirs, count, i);
     if (status == EXIT_FINE)
-        fprintf(stderr,
-                "%s: export: %llu line%s; hidden keys (_name) only where named; no users, roles or "
-                "indexes\n",
-                x->session->program, (unsigned long long)x->lines, x->lines == 1 ? "" : "s");
+        print_summary(x);
     fail_fini(&f);
     return status;
 }
 
 enum exit_status export_run(struct session *s, const struct opts *o)
 {
-    struct exporter x = {.session = s, .lease_ttls = json_object()};
+    struct exporter x = {
+        .session = s, .lease_ttls = json_object(), .hidden = opts_flag(o, "hidden")};
     size_t count = o->args_count > 0 ? o->args_count : 1;
     struct buf *dirs = mem_zalloc(count * sizeof(*dirs));
     enum exit_status status = EXIT_ARGUMENTS;
 
-    if (when_option(o, "at", &x.at) == EXIT_FINE && take_dirs(o, dirs, count))
+    if (when_option(o, "at", &x.at) == EXIT_FINE && take_dirs(&x, o, dirs, count))
         status = export_dirs(&x, o, dirs, count);
     for (size_t i = 0; i < count; i++)
         buf_fini(&dirs[i]);
@@ -206,6 +262,7 @@ enum exit_status export_run(struct session *s, const struct opts *o)
     json_decref(x.lease_ttls);
     buf_fini(&x.name);
     buf_fini(&x.at);
+    buf_fini(&x.first_left_out);
     buf_fini(&x.out);
     return status;
 }

@@ -81,6 +81,24 @@ static bool read_etag(const struct http_reply *reply, uint64_t *index)
     return tag.len > 2 && num_u64(span_make(tag.ptr + 1, tag.len - 2), index);
 }
 
+int fetch_tree_hidden(struct client *c, struct span dir, const char *at, bool with_values,
+                      struct http_reply *reply, struct listing *nodes, struct fail *f)
+{
+    const struct client_request request = {.path = dir,
+                                           .keep_slash = true,
+                                           .query = with_values ? "hidden&" LISTING
+                                                                : "hidden&keys&" LISTING,
+                                           .header = ASK_ETAG};
+    int rc = get(c, request, at, reply, f);
+    uint64_t index;
+
+    *nodes = (struct listing){0};
+    /* A server that ignores `hidden` sends no ETag either, and `get` has checked `at`. */
+    if (rc == 0 && at == NULL && !read_etag(reply, &index))
+        return reply_too_old("cannot list hidden keys", f);
+    return rc != 0 ? rc : begin_listing(reply, nodes, f);
+}
+
 static int refuse_changed(struct fail *f)
 {
     fail_clear(f);

@@ -13,6 +13,10 @@ enum exit_status fetch_tree_open(struct session *s) CP_MUST_CHECK;
  * `at` is an index or an RFC 3339 time; NULL is now. REPLY->at gets its index. */
 int fetch_tree(struct client *c, struct span dir, const char *at, struct http_reply *reply,
                struct listing *nodes, struct fail *f) CP_MUST_CHECK;
+/* The same with hidden keys. Returns -ENOTSUP for a server that would leave them out. */
+int fetch_tree_hidden(struct client *c, struct span dir, const char *at, bool with_values,
+                      struct http_reply *reply, struct listing *nodes,
+                      struct fail *f) CP_MUST_CHECK;
 /* Reads the exact bytes of a listed value into REPLY->body. Returns -EAGAIN if the key has changed
  * since the listing, and -ENOTSUP if the server cannot send them. F is set for every error. */
 int fetch_tree_value(struct client *c, const struct listing_node *node, const char *at,

@@ -103,6 +103,29 @@ def test_hidden_directories_are_named():
         assert "Key not found" in client(a, "export", "/none", status=4)[1]
 
 
+def test_hidden_keys_are_counted_or_carried():
+    with Member() as a, Member() as b:
+        client(a, "history", "--keep", "1d", "/app")
+        for key in "/app/certs/_.example.com.crt", "/app/_dir/x", "/app/y":
+            put(a, key, value="1")
+        at = str(a.put("/app/_dir/_bytes", "%FF"))
+        assert ": 3 left out, such as /app/_dir/_bytes (add --hidden);" in client(a, "export", "/app")[1]
+        assert ": 2 left out, such as" in client(a, "export", "--at", at, "/app", "/app/_dir")[1]
+        assert "left out" not in client(a, "export", "/app/y")[1]
+        assert "name only one" in client(a, "export", "--hidden", "/app", "/app/_dir", status=1)[1]
+        text, summary = client(a, "export", "--hidden", "/app")
+        assert "4 lines; hidden keys (_name) included" in summary and exported(a, "--hidden", "--at", at, "/app") == text, summary
+        assert client(b, "import", text=text)[0].startswith("4 written") and exported(b, "--hidden", "/app") == text
+        put(b, "/app/_own", value="1")
+        assert client(b, "import", "--delete", text=text)[0].startswith("0 written, 0 refreshed, 0 deleted")
+    if shutil.which("etcd"):
+        with Etcd() as etcd:
+            put(etcd, "/app/_x", value="1")
+            text, refusal = client(etcd, "export", "--hidden", status=4)
+            assert not text and "cannot list hidden keys" in refusal, refusal
+            assert "left out" not in client(etcd, "export")[1]
+
+
 def test_bytes_are_carried():
     """etcd cannot send them, and no server lists such names: those keys are named, and left alone."""
     for kind, _ in kinds()[:2]:
