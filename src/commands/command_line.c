@@ -178,6 +178,17 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
 bool command_line_read(struct session *s, const struct ctl_command *c, char **words, size_t count,
                        struct opts *o, struct buf *why)
 {
+    if (c->last_option_yields) {
+        struct ctl_command without = *c;
+
+        without.defs_count--;
+        without.last_option_yields = false;
+        if (command_line_read(s, &without, words, count, o, why))
+            return true;
+        opts_fini(o);
+        buf_clear(why);
+    }
+
     /* The first valid reading counts. So `set KEY -o` and `set -o json KEY -u` have a value. */
     const struct reading readings[] = {
         {commands_options, 0},

@@ -36,6 +36,10 @@ static const struct opt_def ls_defs[] = {
      .kind = OPT_BOOL,
      .text = "returns all key names recursively for the given path"},
     {.name = "p", .kind = OPT_BOOL, .text = "append slash (/) to directories"},
+    {.name = "long",
+     .alias = "l",
+     .kind = OPT_BOOL,
+     .text = "also print the ttl and the value of each key"},
     QUORUM,
     WHEN_OPTION("at", "read the past"),
 };
@@ -53,6 +57,12 @@ static const struct opt_def rm_defs[] = {
 static const struct opt_def mk_defs[] = {
     {.name = "in-order", .kind = OPT_BOOL, .text = "create in-order key under directory <key>"},
     TTL,
+};
+static const struct opt_def update_defs[] = {
+    TTL,
+    {.name = "refresh",
+     .kind = OPT_BOOL,
+     .text = "before <key>: renew the ttl, keep the value, and wake no watcher"},
 };
 static const struct opt_def ttl_defs[] = {TTL};
 
@@ -80,8 +90,8 @@ const struct ctl_command keys_commands[] = {
      .prints_event = true},
     {"mk", "make a new key with a given value", "<key> <value>", DEFS(mk_defs),
      SETS_VALUE("create")},
-    {"update", "update an existing key with a given value", "<key> <value>", DEFS(ttl_defs),
-     SETS_VALUE("update")},
+    {"update", "update an existing key with a given value", "<key> <value>", DEFS(update_defs),
+     SETS_VALUE("update"), .last_option_yields = true},
     {"incr", "add a whole number, by default 1, to the value of a key", "<key> [number]",
      DEFS(ttl_defs), .takes = 2, .surplus = SURPLUS_REFUSED, .prints_event = true,
      .is_no_transaction = true, .run = incr_run},

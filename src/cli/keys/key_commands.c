@@ -101,7 +101,9 @@ static int change_key(struct session *s, const struct opts *o, const struct key_
     add_conditions(c, o, &r.query);
     if (opts_int(o, "ttl") > 0)
         pair_number(&r.form, "ttl", (uint64_t)opts_int(o, "ttl"));
-    if (c->has_value)
+    if (opts_flag(o, "refresh"))
+        pair_bool(&r.form, "refresh", true);
+    else if (c->has_value)
         pair_value(&r.form, value);
 
     int rc = key_request_send(s, &r, out, NULL, f);
@@ -130,6 +132,39 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
     return status;
 }
 
+static void warn_of_empty_condition(const struct key_change *c, const struct opts *o)
+{
+    bool removes = does(c, "delete");
+    const char *value = removes ? "with-value" : "swap-with-value";
+    const char *index = removes ? "with-index" : "swap-with-index";
+
+    if (opts_get(o, value)->set && opts_text(o, value)[0] == '\0' && opts_int(o, index) == 0)
+        fprintf(stderr,
+                "Warning: an empty --%s compares nothing, so the key is %s whatever its value. "
+                "To compare an empty value, use --%s%s.\n",
+                value, removes ? "removed" : "set", index,
+                removes ? "" : "; to write only a key that does not exist, use `copse mk`");
+}
+
+/* A word in the place of the value that was more likely meant otherwise. */
+static void warn_of_value(const struct session *s, const struct opts *o)
+{
+    const char *value = o->args_count > 1 && o->dashes_at > 1 ? o->args[1] : "";
+    struct stat input;
+
+    if ((strcmp(value, "-") == 0 || strcmp(value, "--raw") == 0) &&
+        fstat(STDIN_FILENO, &input) == 0 && (S_ISFIFO(input.st_mode) || S_ISREG(input.st_mode)))
+        fprintf(stderr,
+                "Warning: the value is the word \"%s\", not standard input. Leave the word out to "
+                "store the input, or put `--` before it.\n",
+                value);
+    if (strcmp(value, "--refresh") == 0 && strcmp(s->command, "update") == 0 &&
+        opts_int(o, "ttl") > 0)
+        fprintf(stderr,
+                "Warning: the value is the word \"--refresh\". Put the option before the key "
+                "to renew the ttl, or `--` before the value.\n");
+}
+
 static const struct key_change *change_of_command(const struct session *s)
 {
     const struct ctl_command *c = keys_commands;
@@ -146,9 +181,20 @@ enum exit_status key_change_run(struct session *s, const struct opts *o)
     const char *key;
     struct buf value = {0};
     struct event_reply e;
+    bool refreshes = opts_flag(o, "refresh");
+
+    if (refreshes && (o->args_count > 1 || opts_int(o, "ttl") <= 0))
+        return session_fail_text(
+            "--refresh needs --ttl, and takes no value: update --refresh --ttl 60 KEY",
+            EXIT_ARGUMENTS);
+    if (!session_is_etcdctl(s)) {
+        warn_of_empty_condition(c, o);
+        warn_of_value(s, o);
+    }
+
     enum exit_status status = key_begin(s, o, &key);
 
-    if (status == EXIT_FINE && c->has_value)
+    if (status == EXIT_FINE && c->has_value && !refreshes)
         status = read_value(o, &value);
     if (status == EXIT_FINE)
         status = send_change(s, o, c, key, buf_as_span(&value), &e);
@@ -218,8 +264,8 @@ static int send_read(struct session *s, const struct opts *o, const char *key, s
 
     if (waits)
         buf_printf(&r.query, "minIndex=%lld", (long long)opts_int(o, "min-index"));
-    if (lists_names(s) && !session_is_etcdctl(s)) /* etcd ignores it, and sends the values too */
-        pair_bool(&r.query, "keys", true);
+    if (lists_names(s) && !opts_flag(o, "long") && !session_is_etcdctl(s))
+        pair_bool(&r.query, "keys", true); /* etcd ignores it, and sends the values too */
     pair_bool(&r.query, "quorum",
               kind == READ_LATEST || opts_flag(o, "quorum") || opts_flag(o, "consistent"));
     if (opts_flag(o, "raw"))
@@ -327,7 +373,8 @@ static void print_some(struct buf *text, size_t *printed)
 static int take_names(struct session *s, const struct opts *o, struct http_reply *reply,
                       bool *may_repeat, struct fail *f)
 {
-    struct listed_names names = {.slash = opts_flag(o, "p"), .colour = print_may_colour()};
+    struct listed_names names = {
+        .is_long = opts_flag(o, "long"), .slash = opts_flag(o, "p"), .colour = print_may_colour()};
     struct span piece = buf_as_span(&reply->body);
     struct buf text = {0};
     size_t printed = 0;
@@ -446,8 +493,11 @@ static bool await_value(struct session *s, const struct opts *o, const char *key
     }
     if (is_raw)
         fwrite(value.ptr, 1, value.len, stdout);
-    *out = (struct event_reply){
-        .root = e.root, .action = "get", .node = e.node, .index = num_max(e.index, index)};
+    *out = (struct event_reply){.root = e.root,
+                                .has_lost_bytes = e.has_lost_bytes,
+                                .action = "get",
+                                .node = e.node,
+                                .index = num_max(e.index, index)};
     return true;
 }
 
@@ -527,6 +577,9 @@ enum exit_status get_run(struct session *s, const struct opts *o)
         status = EXIT_ARGUMENTS;
     } else {
         print_show_event(&e, s->output);
+        if (e.has_lost_bytes && !session_is_etcdctl(s))
+            fprintf(stderr, "Warning: the value is not UTF-8, so some bytes were replaced. "
+                            "`copse get --raw` prints them as they are.\n");
     }
     event_reply_fini(&e);
     return status;

@@ -78,6 +78,11 @@ int key_transaction_send(struct session *s, const struct opts *o, const struct k
                 "mk --in-order cannot depend on COPSE_FENCE: transactions have no keys in order");
         return ERR_USAGE;
     }
+    if (opts_flag(o, "refresh")) {
+        buf_lit(&f->text,
+                "update --refresh cannot depend on COPSE_FENCE: transactions have no refresh");
+        return ERR_USAGE;
+    }
     if (!is_utf8(o, key, value)) {
         buf_lit(&f->text, "a text that is not UTF-8 cannot depend on COPSE_FENCE or a lease: "
                           "transactions are JSON");

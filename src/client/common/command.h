@@ -28,6 +28,9 @@ struct ctl_command {
     const char *description;
     const struct opt_def *defs;
     size_t defs_count;
+    /* The last of `defs` counts only in words that are wrong without it, because scripts that are
+     * older than the option may use its name as a value. */
+    bool last_option_yields;
     size_t takes; /* arguments; where there are more, none may begin with a dash */
     enum surplus surplus;
     bool prints_event; /* in the format of --output, so an unknown format is refused */

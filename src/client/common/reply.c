@@ -1,4 +1,5 @@
 /* reply: see reply.h. */
+#include "client/common/reply.h"
 #include "base/err.h"
 #include "base/json/gojson.h"
 #include "base/num.h"
@@ -6,7 +7,7 @@
 #include "base/proto/v2.h"
 #include "base/text_quote.h"
 #include "client/common/preview.h"
-#include "client/common/reply.h"
+#include "client/tree/listing.h"
 
 #include <errno.h>
 
@@ -242,6 +243,18 @@ bool reply_is_empty(const struct http_reply *r)
     return (r->status == 200 || r->status == 201) && r->body.len == 0;
 }
 
+/* Only the text of the JSON tells a replaced byte from a U+FFFD that was stored. */
+static bool has_damaged_value(struct span body)
+{
+    struct listing nodes = {0};
+    struct listing_node top;
+    bool is_damaged =
+        listing_begin(&nodes, body) && listing_next(&nodes, &top) && top.damaged_value;
+
+    listing_fini(&nodes);
+    return is_damaged;
+}
+
 int reply_event(const struct http_reply *r, struct event_reply *out, struct fail *f)
 {
     json_t *root = NULL;
@@ -260,7 +273,11 @@ int reply_event(const struct http_reply *r, struct event_reply *out, struct fail
     rc = reply_json(r, &root, f);
     if (rc != 0)
         return rc == -EOVERFLOW ? rc : reply_invalid_json(f);
-    return take_event(r, root, out, f);
+    rc = take_event(r, root, out, f);
+    out->has_lost_bytes = rc == 0 &&
+                          span_contains(node_text(out->node, "value"), SPAN("\xef\xbf\xbd")) &&
+                          has_damaged_value(buf_as_span(&r->body));
+    return rc;
 }
 
 int reply_line(struct span line, struct event_reply *out, struct fail *f)

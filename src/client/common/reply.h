@@ -47,6 +47,7 @@ struct event_reply {
     const char *action;
     const json_t *node, *prev_node; /* in root; prev_node may be NULL */
     uint64_t index;                 /* X-Etcd-Index; 0 when absent */
+    bool has_lost_bytes; /* reply_event: the value was not UTF-8, and the server replaced bytes */
 };
 
 /* Takes an answer of the key API apart. 0, or an error with F set. An empty body of a success is an

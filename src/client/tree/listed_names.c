@@ -2,22 +2,63 @@
 
 #include "base/json/gojson.h"
 #include "base/json/gojson_walk.h"
+#include "base/text_quote.h"
 
 #define TOP_DEPTH 2 /* of the node that was asked for */
 
-/* Servers write "key" and "dir" before "nodes", so a name can be printed at the next brace. */
+/* A key begins with a slash, so quotes cannot be mistaken for part of it. */
+static void add_name(const struct listed_names *n, struct buf *out)
+{
+    struct span key = buf_as_span(&n->key);
+    size_t start = out->len;
+
+    if (n->is_long)
+        text_quote(out, key);
+    if (!n->is_long || out->len - start == key.len + 2) { /* nothing needed an escape */
+        out->len = start;
+        buf_span(out, key);
+    }
+}
+
+/* A read of the past has an expiration, but no ttl. */
+static void add_details(const struct listed_names *n, struct buf *out)
+{
+    buf_char(out, '\t');
+    buf_span(out, n->ttl.len > 0          ? buf_as_span(&n->ttl)
+                  : n->expiration.len > 0 ? buf_as_span(&n->expiration)
+                                          : SPAN("-"));
+    if (!n->is_dir) {
+        buf_char(out, '\t');
+        text_quote(out, buf_as_span(&n->value));
+    }
+}
+
+/* Servers write all that a line shows before "nodes", so it can be printed at the next brace. */
 static void add_line(struct listed_names *n, struct buf *out)
 {
     bool is_blue = n->is_dir && n->colour;
 
     if (n->key.len > 0 && (n->depth > TOP_DEPTH || !n->is_dir)) {
         buf_span(out, is_blue ? SPAN("\033[1;34m") : SPAN(""));
-        buf_span(out, buf_as_span(&n->key));
+        add_name(n, out);
         buf_span(out, is_blue ? SPAN("\033[0m") : SPAN(""));
-        buf_span(out, n->is_dir && n->slash ? SPAN("/\n") : SPAN("\n"));
+        buf_span(out, n->is_dir && n->slash ? SPAN("/") : SPAN(""));
+        if (n->is_long)
+            add_details(n, out);
+        buf_char(out, '\n');
     }
-    buf_clear(&n->key);
+    n->key.len = n->value.len = n->expiration.len = n->ttl.len = 0;
     n->is_dir = false;
+}
+
+/* Where the string that is the value of the current member belongs; NULL if it is not shown. */
+static struct buf *place_of_value(struct listed_names *n)
+{
+    if (n->member == MEMBER_KEY)
+        return &n->key;
+    if (n->is_long && n->member == MEMBER_VALUE)
+        return &n->value;
+    return n->is_long && n->member == MEMBER_EXPIRATION ? &n->expiration : NULL;
 }
 
 static void end_string(struct listed_names *n)
@@ -26,11 +67,14 @@ static void end_string(struct listed_names *n)
     struct buf why = {0};
 
     if (!n->is_value)
-        n->member = span_eq(string, SPAN("\"key\""))   ? MEMBER_KEY
-                    : span_eq(string, SPAN("\"dir\"")) ? MEMBER_DIR
-                                                       : MEMBER_OTHER;
-    else if (n->member == MEMBER_KEY && gojson_check(string, &why))
-        gojson_string(&(struct gojson_walk){string}, &n->key);
+        n->member = span_eq(string, SPAN("\"key\""))          ? MEMBER_KEY
+                    : span_eq(string, SPAN("\"dir\""))        ? MEMBER_DIR
+                    : span_eq(string, SPAN("\"value\""))      ? MEMBER_VALUE
+                    : span_eq(string, SPAN("\"expiration\"")) ? MEMBER_EXPIRATION
+                    : span_eq(string, SPAN("\"ttl\""))        ? MEMBER_TTL
+                                                              : MEMBER_OTHER;
+    else if (place_of_value(n) != NULL && gojson_check(string, &why))
+        gojson_string(&(struct gojson_walk){string}, place_of_value(n));
     buf_fini(&why);
     buf_clear(&n->string);
 }
@@ -44,7 +88,7 @@ static struct span take_string(struct listed_names *n, struct span piece, size_t
         n->is_escaped = piece.ptr[end++] == '\\' && !n->is_escaped;
     n->in_string = end == piece.len;
     end += !n->in_string;
-    if (!n->is_value || n->member == MEMBER_KEY)
+    if (!n->is_value || place_of_value(n) != NULL)
         buf_add(&n->string, piece.ptr, end);
     if (!n->in_string)
         end_string(n);
@@ -70,6 +114,8 @@ void listed_names_take(struct listed_names *n, struct span piece, struct buf *ou
             n->is_value = c == ':';
         else if (c == 't' && n->member == MEMBER_DIR)
             n->is_dir = true;
+        else if (n->member == MEMBER_TTL && (c == '-' || (c >= '0' && c <= '9')))
+            buf_char(&n->ttl, c);
         piece = span_from(piece, 1);
     }
 }
@@ -78,4 +124,7 @@ void listed_names_fini(struct listed_names *n)
 {
     buf_fini(&n->string);
     buf_fini(&n->key);
+    buf_fini(&n->value);
+    buf_fini(&n->expiration);
+    buf_fini(&n->ttl);
 }

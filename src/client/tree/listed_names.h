@@ -1,20 +1,28 @@
 /* The names in a response of the key API, for `ls`. It reads the JSON in pieces of any size, and
- * keeps only one name, so a listing may be larger than memory. Pure. */
+ * keeps only one node, so a listing may be larger than memory. Pure. */
 #pragma once
 
 #include "base/buf.h"
 
 #include <stdbool.h>
 
-/* Set `slash` and `colour`, and zero the rest. */
+/* Set `is_long`, `slash` and `colour`, and zero the rest. */
 struct listed_names {
+    bool is_long; /* a line is the name, a tab, the ttl, and for a value a tab and that in quotes */
     bool slash, colour; /* how directories are marked */
     bool is_complete;   /* the response had a node, and has ended */
-    enum { MEMBER_OTHER, MEMBER_KEY, MEMBER_DIR } member;
+    enum {
+        MEMBER_OTHER,
+        MEMBER_KEY,
+        MEMBER_DIR,
+        MEMBER_VALUE,
+        MEMBER_EXPIRATION,
+        MEMBER_TTL
+    } member;
     bool in_string, is_escaped, is_value, has_node, is_dir;
-    size_t depth;      /* objects that are open */
-    struct buf string; /* that is being read, as JSON */
-    struct buf key;    /* decoded, until its line is written */
+    size_t depth;                           /* objects that are open */
+    struct buf string;                      /* that is being read, as JSON */
+    struct buf key, value, expiration, ttl; /* decoded, until their line is written */
 };
 
 /* Appends a line to `out` for each name that ends in this piece. The directory that is listed gets

@@ -1,0 +1,105 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""Commands that are valid but rarely meant get one line of warning, and correct ones get none. Also ls -l and update --refresh."""
+import json
+import os
+import re
+import subprocess
+import sys
+
+from lib.harness import run
+from lib.member import Member, environment
+from lib.plain_program import plain_program
+
+
+def etcdctl(m, *words, **how):
+    return subprocess.run([m.dir + "/etcdctl", *m.ctl_words(*words)[1:]], capture_output=True, text=True, env=environment(), check=True, **how)
+
+
+def check_warning(done, advice):
+    assert re.fullmatch("Warning: .*\n", done.stderr) and advice in done.stderr, done
+
+
+def test_an_empty_condition_gets_a_warning(m):
+    check_warning(m.ctl("set", "--swap-with-value", "", "/c", "1"), "`copse mk`")
+    assert not etcdctl(m, "set", "--swap-with-value", "", "/c", "").stderr
+    assert not m.ctl("set", "--swap-with-value", "", "--swap-with-index", str(m.index()), "/c", "2").stderr
+    check_warning(m.ctl("rm", "--with-value=", "/c"), "--with-index")
+    assert not m.node("/c")
+
+
+def test_a_word_in_the_place_of_standard_input_gets_a_warning(m):
+    for word in "-", "--raw":
+        with open(__file__, encoding="utf-8") as file:
+            done = subprocess.run(m.ctl_words("set", "/w", word), stdin=file, capture_output=True, text=True, env=environment(), check=True)
+            assert os.lseek(file.fileno(), 0, os.SEEK_CUR) == 0
+        check_warning(done, "not standard input")
+        check_warning(m.ctl("update", "/w", word, input="text"), "not standard input")
+        assert m.get("/w") == word and not m.ctl("set", "/w", "--", word, input="text").stderr
+    assert not etcdctl(m, "set", "/w", "-", input="text").stderr
+    assert not subprocess.run(m.ctl_words("set", "/w", "-"), stdin=subprocess.DEVNULL, capture_output=True, env=environment(), check=True).stderr
+
+
+def test_get_warns_of_bytes_that_it_cannot_print(m):
+    m.put("/bytes", "a%FF")
+    for words in [], ["-o", "json"], ["--wait", "60"]:
+        check_warning(m.ctl("get", *words, "/bytes"), "--raw")
+    assert not etcdctl(m, "get", "/bytes").stderr
+    m.put("/bytes", "%EF%BF%BD%00%5Cufffd")
+    done = m.ctl("get", "/bytes")
+    assert (done.stdout, done.stderr) == ("\ufffd\0\\ufffd\n", ""), done
+
+
+def test_a_report_for_all_machines_gets_a_warning(m):
+    m.put("/cfg/k", "1")
+    check_warning(m.ctl("pull", "--report", "/status/{host}", "/cfg", m.dir + "/one"), "hostname -s")
+    assert m.node("/status/%7Bhost%7D")
+    with open(m.dir + "/pull.yaml", "w", encoding="utf-8") as file:
+        file.write("report: /status/{host}\n")
+    assert not m.ctl("pull", "--config-file", file.name, "--host", "web1", "/cfg", m.dir + "/two").stderr and m.node("/status/web1")
+
+
+def test_a_long_list_has_one_line_for_each_key(m):
+    m.ctl("history", "--keep", "1d", "/l")
+    m.put("/l/a", "one%0D%0Atwo%09%1B%22")
+    m.put("/l/b%0A", "")
+    m.ctl("mkdir", "--ttl", "900", "/l/d")
+    at = m.put("/l/d/k", "%7B%22ttl%22:1%7D&ttl=900")
+    lines = [r'/l/a|-|"one\r\ntwo\t\x1b\""', r'"/l/b\n"|-|""', "/l/d|TTL", r'/l/d/k|TTL|"{\"ttl\":1}"']
+
+    def listed(ttl, *words):
+        return re.sub(ttl, "TTL", m.ctl("ls", "-l", "--sort", *words).stdout).replace("\t", "|").splitlines()
+    assert listed(r"\b[89]\d\d\b", "-r", "/l") == lines
+    assert listed(r"\b[89]\d\d\b", "-p", "/l") == [*lines[:2], "/l/d/|TTL"]
+    assert listed("TTL", "/l/a") == lines[:1]
+    m.ctl("rm", "-r", "/l")
+    assert listed(r"\d{4}-[-\dT:.]+Z", "-r", "--at", str(at), "/l") == lines
+
+
+def test_a_refresh_keeps_the_value_and_is_no_event(m):
+    before = m.put("/beat", "up&ttl=600")
+    assert m.ctl("update", "--refresh", "--ttl", "1h", "/beat", input="not read").stdout == "up\n" and m.node("/beat")["ttl"] > 600
+    after = m.put("/beat", "next")
+    assert json.loads(m.ctl("-o", "json", "watch", "--after-index", str(before), "/beat").stdout)["node"]["modifiedIndex"] == after
+    assert "100: Key not found" in m.ctl("update", "--refresh", "--ttl", "60", "/none", status=4).stderr
+    for words in "--refresh /beat", "--refresh --ttl 60 /beat value", "--ttl 60 /beat value --refresh":
+        assert "--refresh needs --ttl" in m.ctl("update", *words.split(), status=1).stderr
+    fenced = m.ctl("update", "--refresh", "--ttl", "60", "/beat", env=environment(COPSE_FENCE="/beat@%d" % after), status=1)
+    assert "COPSE_FENCE" in fenced.stderr and m.index() == after, fenced
+
+
+def test_refresh_after_the_key_is_a_value(m):
+    m.put("/word")
+    for words in "/word --refresh", "/word --refresh --no-sync", "--ttl 600 /word -- --refresh":
+        done = m.ctl("update", *words.split())
+        assert (done.stdout, done.stderr) == ("--refresh\n", ""), done
+    check_warning(m.ctl("update", "/word", "--refresh", "--ttl", "600"), "before the key")
+    assert m.get("/word") == "--refresh"
+
+
+if __name__ == "__main__":
+    Member.program = plain_program()
+    with Member() as member:
+        os.symlink(os.environ["COPSE"], member.dir + "/etcdctl")
+        failed = run(args=[member])
+    sys.exit(failed)
