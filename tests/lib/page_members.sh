@@ -30,15 +30,6 @@ stop() {
     done
 }
 
-# lose NAME...: the machines are gone, with their disks.
-lose() {
-    for name; do
-        kill -9 "$(cat "$name.pid")"
-        stop "$name"
-        rm -r "$name.copse"
-    done
-}
-
 # settled: each running member has a leader and all that was written. The client uses these members from now on.
 settled() {
     urls=$(for file in *.pid; do cut -d' ' -f1 "${file%.pid}.urls"; done)

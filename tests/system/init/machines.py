@@ -12,14 +12,15 @@ from guest import Guest
 from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
 from lib.member import PATIENT
+from lib.procedure import procedures_of
 
 HOSTS = {"10.0.0.1": "10.0.0.1", "10.0.0.2": "10.0.0.2", "db3.example.com": "10.0.0.3"}
 
 
 def test_the_example_works_as_typed(lan):
     page = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "operate.md").read_text(encoding="utf-8")
-    init, copy, status = (re.search(r"^    (%s[^#\n]*)" % start, page, re.M).group(1).strip() for start in ("copse init", r"ssh \S+ install", r"\. prod"))
-    printed = lan.must(init)
+    init, copy, status = (" ".join(step.blocks[0].command.split()) for step in procedures_of(page)["set-up"])
+    printed = lan.must(init.replace("10.0.0.3", "db3.example.com"))  # the page allows a host name too
     starts = re.findall(r"^  (ssh .*)", printed, re.M)
     assert len(starts) == 3 and starts[0] == copy and status in printed, printed
     tls = ssl.create_default_context(cafile=lan.top / "prod" / "ca.pem")

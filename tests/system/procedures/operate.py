@@ -1,0 +1,122 @@
+"""The procedures of doc/operate.md. Those that other procedures link to take their member as an argument."""
+from system.procedures.site import ADMIN, MACHINE, Member, succeeds
+from system.procedures.steps import Steps, address_of, procedure
+from system.week.systemd_machines import eventually, on, sh
+
+
+def as_member(host):
+    """For the procedures that need only a host."""
+    return Member("", address_of(host), "", "")
+
+
+def install(site, host):
+    with Steps(site, "install") as steps:
+        steps.cast(m1=as_member(host))
+        steps.type()
+
+
+def set_up(site, uses_discovery):
+    sh("cp /mnt/copse.tar.gz . && tar -x -f copse.tar.gz -C /usr/local --strip-components=1")
+    for host in MACHINE, *site.servers:
+        install(site, host)
+    if uses_discovery:
+        discover(site)
+    elif site.kind == "plain" and len(site.members) == 1:
+        open_single_server(site)
+    else:
+        with Steps(site, "set-up" if site.kind == "init" else "set-up-plain") as steps:
+            steps.type()
+
+
+def discover(site):
+    url = "http://%s:2379" % ADMIN
+    sh("systemd-run -u registry copse serve --data-dir /root/registry --listen-client-urls %s --advertise-client-urls %s" % (url, url))
+    eventually("curl -fs %s/readyz" % url)
+    with Steps(site, "discovery") as steps:
+        steps.cast(texts={"TOKEN-URL": steps.type(1)[ADMIN].strip()})
+        steps.type(2, 3)
+
+
+def open_single_server(site):
+    server = site.members[0]
+    site.members = [Member("default", server.host, server.peer_url, server.client_url)]
+    on(server.host, "systemctl enable --now copse")
+    with Steps(site, "open-single-server") as steps:
+        steps.cast(m1=server)
+        steps.type()
+
+
+def set_data_aside(_, steps, host):
+    assert steps.name == "set-data-aside"
+    steps.cast(m1=as_member(host))
+    assert "member" not in steps.type()[address_of(host)].split()
+
+
+def update_endpoints(site, steps):
+    assert steps.name == "update-endpoints"
+    known = on(MACHINE, "grep ^endpoints: /etc/copse/pull/web.yaml")
+    steps.cast(conditions={"if its clients can no longer reach any member": not any(m.client_url in known for m in site.members)})
+    steps.type()
+
+
+@procedure("own-wal-disk", when=lambda site: not all(site.has_wal_dir(m.host) for m in site.members))
+def own_wal_disk(site, steps):
+    for member in site.members:
+        if not site.has_wal_dir(member.host):
+            steps.cast(m1=member)
+            steps.type()
+
+
+@procedure("move-member", when=lambda site: site.spare_hosts())
+def move_member(site, steps):
+    old = site.random.choice(site.members)
+    new = old.at(site.random.choice(site.spare_hosts()))
+    steps.cast(m2=old, m5=new, hosts={"the new host": [new]},
+               conditions={"if copse has run there before": site.has_run_copse, "if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
+    steps.follow(1, set_data_aside)
+    steps.type(2, 3, 4)
+    steps.follow(5, set_data_aside)
+    steps.type(6)
+    for equip in site.equip:
+        equip(new)
+    steps.type(7)
+    site.members[site.members.index(old)] = new
+    steps.follow(8, update_endpoints)
+
+
+@procedure("begin-again", when=lambda site: site.has_first_password and site.accounts == (site.kind == "init"))
+def begin_again(site, steps):
+    steps.follow(1, set_data_aside)
+    site.announce_loss(0)
+    steps.type(2, 3, 4)
+    if site.accounts:
+        site.add_account()
+    on(MACHINE, "systemctl try-restart 'copse-pull@*' 'copse-register@*'")
+
+
+@procedure("remove-member", when=lambda site: len(site.members) > 1)
+def remove_member(site, steps):
+    member = site.random.choice(site.members)
+    steps.cast(m3=member, conditions={"if the host still exists": True})
+    steps.type(1, 2)
+    site.members.remove(member)
+    steps.follow(3, set_data_aside)
+    steps.follow(4, update_endpoints)
+
+
+@procedure("add-member", when=lambda site: site.spare_hosts())
+def add_member(site, steps, new=None):
+    new = new or site.new_member()
+    steps.cast(m1=site.members[0], m4=new, texts={"http://0.0.0.0": new.client_url.split(":")[0] + "://0.0.0.0"},
+               conditions={"if `m1` is the only member": len(site.members) == 1, "if copse has run there before": site.has_run_copse})
+    steps.type(1)
+    steps.follow(2, set_data_aside)
+    site.members.append(new)
+    steps.type(3, 4, 5)
+    for equip in site.equip:
+        equip(new)
+    steps.type(6, 7)
+    if succeeds(MACHINE, "grep -F %s /etc/copse/pull/web.yaml" % new.client_url):
+        steps.skip(8)
+    else:
+        steps.follow(8, update_endpoints)

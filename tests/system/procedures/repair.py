@@ -1,0 +1,254 @@
+"""The procedures of doc/repair.md, each after its accident."""
+import re
+
+from system.procedures.operate import add_member, install, set_data_aside, update_endpoints
+from system.procedures.site import MACHINE
+from system.procedures.steps import procedure
+from system.week.systemd_machines import attempt, eventually, on, sh, ssh
+
+WAL = "/var/lib/copse/member/wal/"
+OTHERS_ARE_A_MAJORITY = "if the other members are a majority"
+
+
+def majority_of(site):
+    return site.random.sample(site.members, len(site.members) // 2 + 1)
+
+
+def lose_disk(site, member):
+    """The enabled service starts again without data. Whatever it acknowledges then must be in the cluster later."""
+    on(member.host, "systemctl stop copse && rm -rf /var/lib/copse/* /srv/copse-wal/* && systemctl start --no-block copse")
+    eventually(ssh(member.host, "journalctl -q _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID copse) | grep ."))
+
+
+def reinstall(site, member):
+    on(member.host, "systemctl disable --now copse && rm -rf /etc/copse /etc/default/copse /var/lib/copse /srv/copse-wal "
+       "/etc/systemd/system/copse.service.d /usr/local/bin/copse")
+    install(site, member.host)
+
+
+def stop_one_by_one(site, members):
+    """As in a real shutdown, the members that stop later have more writes."""
+    for member in members:
+        on(member.host, "systemctl stop copse")
+        site.try_write()
+
+
+def newest(site, last_entries):
+    def term_and_index(member):
+        index, term = re.fullmatch(r'"index":(\d+),"term":(\d+)', last_entries[member.host].splitlines()[-1]).groups()
+        return int(term), int(index)
+    return max((m for m in site.members if m.host in last_entries), key=term_and_index)
+
+
+def add_again(site, steps, number, members):
+    for member in members:
+        steps.follow(number, add_member, member)
+    steps.skip(number)
+
+
+@procedure("no-leader")
+def no_leader(site, steps):
+    for member in majority_of(site):
+        on(member.host, "systemctl stop copse")
+    assert not site.try_write()
+    steps.type()
+
+
+def replace(site, steps, member):
+    steps.cast(m3=member, conditions={"if the host still exists": True})
+    steps.type(1, 2)
+    site.members.remove(member)
+    steps.follow(3, add_member, member)
+    steps.type(4)
+
+
+@procedure("replace-member", when=lambda site: len(site.members) >= 3)
+def replace_member(site, steps):
+    """The oldest member is the likeliest to have settings that create a cluster."""
+    member = site.random.choice([site.members[0], *site.members])
+    if site.first_size > 1 and site.random.random() < 0.5:
+        reinstall(site, member)
+    else:
+        member = site.members[0]
+        lose_disk(site, member)
+        for _ in range(5):
+            site.try_write(member)
+    replace(site, steps, member)
+
+
+def continue_alone(site, steps, with_data, chosen=None):
+    steps.cast(hosts={"each member that you can reach": site.members, "each member that has its data": with_data})
+    steps.type(1)
+    last_entries = steps.type(2)
+    chosen = chosen or newest(site, last_entries)
+    others = [m for m in site.members if m != chosen]
+    steps.cast(m1=chosen)
+    steps.type(3, 4, 5)
+    site.members = [chosen]
+    steps.follow(6, update_endpoints)
+    add_again(site, steps, 7, others)
+    steps.type(8)
+
+
+@procedure("majority-lost", when=lambda site: len(site.members) >= 2)
+def majority_lost(site, steps):
+    lost = site.random.sample(site.members, (len(site.members) + 1) // 2)
+    since = site.now()
+    for member in lost:
+        lose_disk(site, member)
+    site.announce_loss(since)
+    continue_alone(site, steps, [m for m in site.members if m not in lost])
+
+
+def change_address(site, host):
+    network, _, number = host.rpartition(".")
+    new = "%s.%d" % (network, (int(number) + 50) % 100)
+    on(host, "systemd-run -q --on-active=1 --timer-property=AccuracySec=0.1 sh -c "
+       "'ip address delete %s/24 dev eth0 && ip address add %s/24 dev eth0'" % (host, new))
+    site.servers[site.servers.index(host)] = new
+    return new
+
+
+@procedure("new-addresses")
+def new_addresses(site, steps):
+    stop_one_by_one(site, site.random.sample(site.members, len(site.members)))
+    old = {m.name: m for m in site.members}
+    site.members = [m.at(change_address(site, m.host)) for m in site.members]
+    for member in site.members:
+        eventually(ssh(member.host, "systemctl start --no-block copse"))
+    chosen = newest(site, steps.type(1))
+    others = [m for m in site.members if m != chosen]
+    steps.cast(m1=chosen, texts={"10.0.0.1:": old[chosen.name].host + ":", "10.0.1.1": chosen.host,
+                                 "https://10.0.1.1:2379": chosen.client_url, "https://10.0.1.1:2380": chosen.peer_url})
+    steps.type(2, 3)
+    for equip in site.equip:
+        equip(chosen)
+    steps.type(4, 5, 6)
+    site.members = [chosen]
+    steps.follow(7, update_endpoints)
+    add_again(site, steps, 8, others)
+    steps.type(9)
+
+
+@procedure("different-histories", when=lambda site: len(site.members) >= 3)
+def different_histories(site, steps):
+    """All members but one are rolled back to a snapshot of their disks, and elect a leader while that one is down."""
+    excluded = site.random.choice(site.members)
+    others = [m for m in site.members if m != excluded]
+    since = site.now()
+    for member in others:
+        on(member.host, "systemctl stop copse && tar -c -f disk.tar -C / $(cd / && ls -d var/lib/copse/member srv/copse-wal) && "
+           "systemctl start copse")
+        site.wait_until_up()
+    assert site.try_write(excluded) or site.try_write(excluded)
+    for member in excluded, *others:
+        on(member.host, "systemctl stop copse")
+    for member in others:
+        on(member.host, "rm -rf /var/lib/copse/member /srv/copse-wal/* && tar -x -f disk.tar -C / && systemctl start copse")
+    eventually("copse set /other-history 1")
+    on(excluded.host, "systemctl start copse")
+    eventually("copse status | grep 'its data differs'")
+
+    keeps_leader = site.random.random() < 0.5
+    steps.cast(m1=excluded, m2=others[0], conditions={"to keep the leader's data": keeps_leader, "to keep the data of `m1`": not keeps_leader})
+    assert excluded.name in "".join(steps.type(1, status=5).values())
+    steps.type(2)
+    if not keeps_leader:
+        on(MACHINE, "systemctl stop writer")  # so that the loss has a known end
+    site.announce_loss(since)
+    steps.follow(3, replace, excluded)
+    steps.follow(4, continue_alone, site.members, excluded)
+    on(MACHINE, "systemctl start writer")
+    steps.type(5)
+    sh("copse rm /other-history", status=0 if keeps_leader else 4)
+
+
+def restore(site, steps, backup, since=None):
+    """SINCE is the time of the backup, if later writes are lost."""
+    steps.cast(texts={"monday.jsonl": backup})
+    steps.type(1)
+    steps.follow(2, set_data_aside)
+    if since is not None:
+        site.announce_loss(since)
+    steps.type(3, 4, 5, 6, 7)
+    assert "/written" in "".join(steps.type(8).values())
+
+
+def back_up(site):
+    since = site.now()
+    sh("copse backup monday.jsonl")
+    return since
+
+
+@procedure("restore")
+def restore_a_backup(site, steps):
+    since = back_up(site)
+    site.try_write()
+    restore(site, steps, "monday.jsonl", since)
+
+
+@procedure("disk-full")
+def disk_full(site, steps):
+    """A small file system takes the place of the member's disks. A reboot would empty it, so the data goes back afterwards."""
+    member = site.random.choice(site.members)
+    on(member.host, """set -e; systemctl stop copse; mkdir -p /small; rm -rf /var/lib/copse/old-*
+        directories=$(ls -d /var/lib/copse /srv/copse-wal || :)
+        mount -t tmpfs -o size=$(($(du -cm $directories | tail -n 1 | cut -f 1) + 100))m tmpfs /small
+        for d in $directories; do cp -a $d /small/; mount --bind /small/${d##*/} $d; done
+        systemctl start copse""")
+    site.wait_until_up()
+    on(member.host, "! cat /dev/zero >/var/lib/copse/old-1")
+    sh("head -c 500000 /dev/zero | tr '\\0' x >large")
+    eventually("copse set /large <large >/dev/null; copse status | grep 'no disk space left'")
+    site.try_write(member)
+    steps.cast(m1=member)
+    assert "wal.no_room" in steps.type(1)[member.host]
+    steps.type(2, 3)
+    eventually("copse --no-sync --endpoints %s set /large small" % member.client_url)
+    on(member.host, """set -e; systemctl stop copse
+        for d in $(ls -d /var/lib/copse /srv/copse-wal); do umount $d; rm -r $d; cp -a /small/${d##*/} $d; done
+        umount /small; systemctl start copse""")
+    site.wait_until_up()
+
+
+@procedure("files-deleted")
+def files_deleted(site, steps):
+    member = site.random.choice(site.members)
+    on(member.host, "rm %s*.wal" % WAL)
+    eventually("copse status | grep 'has lost files of its log'")
+    has_majority = len(site.members) >= 3
+    steps.cast(m1=member, conditions={OTHERS_ARE_A_MAJORITY: has_majority, "if the other members are no majority": not has_majority})
+    steps.type(1)
+    steps.follow(2, replace, member)
+    steps.follow(3, restore, "rescue.jsonl")
+    steps.type(4)
+
+
+@procedure("damaged-files")
+def damaged_files(site, steps):
+    member, size = site.random.choice(site.members), len(site.members)
+    since = back_up(site)
+    for _ in range(10):
+        site.try_write()
+    on(member.host, "systemctl stop copse")
+    # The damage is in an entry that others follow, so it cannot pass for a write that a power failure has interrupted.
+    entry = on(member.host, "copse dump --log /var/lib/copse | grep '\"record\":\"entry\"' | tail -n 8 | head -n 1")
+    file, offset = re.match(r'{"file":"(.*?)","offset":(\d+)', entry).groups()
+    on(member.host, "printf damaged | dd of=%s%s bs=1 seek=%d conv=notrunc" % (WAL, file, int(offset) + 24))
+    assert attempt(ssh(member.host, "systemctl start copse")).returncode != 0
+    steps.cast(m1=member, conditions={OTHERS_ARE_A_MAJORITY: size >= 3, "if a sound member is left but no majority": size == 2,
+                                      "if no sound member is left": size == 1})
+    assert "damaged at offset" in steps.type(1, status=1)[member.host]
+    steps.follow(2, replace, member)
+    steps.follow(3, continue_alone, [m for m in site.members if m != member])
+    steps.type(4, status=1)
+    steps.follow(5, restore, "monday.jsonl", since)
+    steps.type(6)
+
+
+@procedure("root-password", when=lambda site: site.accounts)
+def root_password(site, steps):
+    sh("echo forgotten | copse user passwd root")
+    site.has_first_password = False
+    steps.cast(m1=site.random.choice(site.members))
+    steps.type()

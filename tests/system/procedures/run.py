@@ -1,0 +1,82 @@
+"""The part `procedures` of tools/try-systemd: types procedures of the manual one after another on one cluster, so that each meets
+what the others have left behind. After each, all hosts reboot, and the cluster, its writes and its clients are checked.
+
+    run.py SEED                    six procedures on a kind of cluster that the seed draws
+    run.py NAME[+NAME...]:KIND     these procedures, in this order; the name `all` stands for each that applies
+
+A third field after KIND is the seed, which also draws the members that a procedure is typed for."""
+import importlib
+import pathlib
+import random
+import sys
+import time
+
+from system.procedures import operate
+from system.procedures.site import MACHINE, Site
+from system.procedures.steps import PAGES, PROCEDURES, Steps
+from system.week.systemd_machines import attempt, ssh
+
+KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3)}
+DRAWN = 6
+CHANGE_THE_SIZE = ["remove-member", "add-member"]
+
+
+def draw(site):
+    """A cluster that has begun as a single member soon grows, because few procedures would apply otherwise."""
+    for _ in range(DRAWN):
+        names = [name for name in sorted(PROCEDURES) if PROCEDURES[name].applies(site)]
+        yield "add-member" if len(site.members) < 3 and site.random.random() < 0.5 else site.random.choice(names)
+
+
+def each_that_applies(site):
+    """The cluster keeps its size for as long as some procedure applies to that size. A small one then grows."""
+    left = [name for name in PROCEDURES if name not in CHANGE_THE_SIZE] + CHANGE_THE_SIZE[::-1]
+    while left:
+        names = [name for name in left if PROCEDURES[name].applies(site)]
+        if len(site.members) < 3 and names in ([], ["remove-member"]):
+            yield "add-member"
+        elif names:
+            left.remove(names[0])
+            yield names[0]
+        else:
+            print("not for this cluster: " + " ".join(left))
+            return
+
+
+def run(site, name):
+    begin = time.monotonic()
+    site.transcript.clear()
+    assert PROCEDURES[name].applies(site), "the precondition of %s does not hold" % name
+    with Steps(site, name) as steps:
+        PROCEDURES[name].run(site, steps)
+    writes = site.check()
+    print("ok   %s (%.0f s; then %d members, %d writes)" % (name, time.monotonic() - begin, len(site.members), writes))
+
+
+def main(argument):
+    for page in PAGES:
+        if pathlib.Path(__file__).with_name(page).with_suffix(".py").exists():
+            importlib.import_module("system.procedures." + page.removesuffix(".md"))
+    if argument.isdigit():
+        names, kind, seed = None, random.Random(argument).choice(sorted(KINDS)), argument
+    else:
+        names, kind, seed, *_ = *argument.split(":"), "0", "0"
+        if kind not in KINDS or not set(names.split("+")) <= {"all", *PROCEDURES}:
+            sys.exit("The procedures are: all %s\nThe kinds are: %s" % (" ".join(PROCEDURES), " ".join(KINDS)))
+    print("a cluster of the kind %s, seed %s" % (kind, seed))
+    site = Site(*KINDS[kind], int(seed))
+    try:
+        operate.set_up(site, kind == "discovery")
+        site.start_clients()
+        site.check_clients()
+        for name in draw(site) if names is None else each_that_applies(site) if names == "all" else names.split("+"):
+            run(site, name)
+    except AssertionError:
+        for host in *site.servers, MACHINE:
+            print("--- %s\n%s" % (host, attempt(ssh(host, "journalctl -q -n 25 -u 'copse*' -u writer -u job")).stdout))
+        print("--- what was typed\n%s\n--- copse status\n%s" % ("\n".join(site.transcript), attempt("copse status").stdout))
+        raise
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

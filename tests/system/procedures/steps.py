@@ -1,0 +1,177 @@
+"""Types the steps of a procedure from the manual, with the real members in place of those of its example."""
+import dataclasses
+import os
+import pathlib
+import re
+import shlex
+from typing import Callable
+
+from lib.harness import wait_for
+from lib.procedure import procedure_below, procedures_of
+from system.procedures.site import ADMIN, MACHINE, Member, has_worked
+from system.week.systemd_machines import attempt, ssh
+
+PAGES = {name: pathlib.Path(os.environ["TOP_SRCDIR"], "doc", name).read_text(encoding="utf-8")
+         for name in ("operate.md", "repair.md", "security.md", "upgrade.md")}
+WRITTEN = {name: (page, steps) for page, text in PAGES.items() for name, steps in procedures_of(text).items()}
+ADDRESS = r"10\.0\.0\.\d(?!\d)"
+# A list in an example stands for all members: the form of an item, what separates the items, and a member's real item.
+LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.peer_url),
+         (r"https?://%s:2379" % ADDRESS, ",", lambda m: m.client_url),
+         (r"m\d=" + ADDRESS, " ", lambda m: m.name + "=" + m.host),
+         (ADDRESS, " ", lambda m: m.host),
+         (r"m\d", " ", lambda m: m.name)]
+# Each block has a shell of its own, so the variables of a host's shell are kept in this file.
+VARIABLES = "/run/typed-variables"
+
+
+@dataclasses.dataclass
+class Procedure:
+    name: str
+    run: Callable
+    applies: Callable
+
+
+PROCEDURES = {}
+
+
+def procedure(name, when=lambda site: True):
+    """Marks the function (site, steps) that causes a procedure's accident, casts its members and types it. WHEN is its precondition."""
+    def register(run):
+        PROCEDURES[name] = Procedure(name, run, when)
+        return run
+    return register
+
+
+def address_of(host):
+    return host.host if isinstance(host, Member) else host
+
+
+def shell_of(command):
+    return "sh -ec " + shlex.quote("set -a\n%s\n" % command)
+
+
+def type_here(command):
+    """Runs COMMAND on the operator's computer. Its variables become those of this process."""
+    done = attempt(shell_of("trap 'env -0 >%s' EXIT\n%s" % (VARIABLES, command)))
+    variables = dict(item.split("=", 1) for item in pathlib.Path(VARIABLES).read_text(encoding="utf-8").split("\0") if item)
+    os.environ.clear()
+    os.environ.update({name: value for name, value in variables.items() if name not in ("PWD", "OLDPWD")})
+    return done
+
+
+def type_on(host, command):
+    if host == ADMIN:
+        return type_here(command)
+    return attempt(ssh(host, shell_of("[ ! -e {0} ] || . {0}\ntrap 'export -p >{0}' EXIT\ncd\n{1}".format(VARIABLES, command))))
+
+
+class Steps:
+    """One run of a procedure. Used in `with`, it fails at the end if a step was left out."""
+
+    def __init__(self, site, name):
+        self.site, self.name = site, name
+        self.page, self.steps = WRITTEN[name]
+        self.left = {step.number for step in self.steps}
+        self.members, self.hosts, self.texts = {}, {}, {}
+        self.conditions = {"after `copse init`": site.kind == "init", "with plain settings": site.kind == "plain",
+                           "if it has a `--wal-dir`": site.has_wal_dir}
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, failure, *_):
+        assert failure or not self.left, "%s: nobody has typed the steps %s" % (self.name, sorted(self.left))
+
+    def cast(self, hosts=None, conditions=None, texts=None, **members):
+        """Says who plays the example's MEMBERS, which HOSTS a phrase names, and which other TEXTS to replace.
+        A condition is a boolean, or a function of the host's address."""
+        self.members.update(members)
+        self.hosts.update(hosts or {})
+        self.conditions.update(conditions or {})
+        self.texts.update(texts or {})
+
+    def type(self, *numbers, status=0):
+        """Types the steps with these numbers, or all. Returns what the last block has printed, by the address of its host."""
+        outputs = {}
+        for number in numbers or range(1, len(self.steps) + 1):
+            self.left.discard(number)
+            for block in self.steps[number - 1].blocks:
+                assert block.command, "%s: step %d is a link, so follow it" % (self.name, number)
+                printed = {address_of(host): self.type_block(number, block, address_of(host), members, status)
+                           for host, members in self.turns(block)}
+                outputs = printed or outputs
+        return outputs
+
+    def follow(self, number, run, *arguments):
+        """For a step that links to another procedure: calls RUN(site, its steps, *ARGUMENTS) for each host on which the step applies.
+        Without ARGUMENTS, a step for other hosts than your computer passes the host."""
+        self.left.discard(number)
+        step = self.steps[number - 1]
+        targets = (link.partition("#") for link in step.links)
+        names = [procedure_below(PAGES.get(page or self.page, ""), anchor) for page, _, anchor in targets]
+        assert any(names), "%s: step %d links to no procedure" % (self.name, number)
+        for host, _ in self.turns(step.blocks[0]):
+            with Steps(self.site, next(filter(None, names))) as linked:
+                run(self.site, linked, *(arguments or ([] if host == ADMIN else [host])))
+
+    def skip(self, number):
+        """For a step that this run does not need, by the step's own words."""
+        self.left.discard(number)
+
+    def named(self, phrase):
+        """Returns the hosts of a phrase, each with the members that are cast during its turn."""
+        if phrase == "each member":
+            return [(m, {"m1": m}) for m in self.site.members]
+        if phrase == "each other member":
+            return [(m, {"m2": m}) for m in self.site.members if m.name not in {cast.name for cast in self.members.values()}]
+        known = {"your computer": [ADMIN], "each machine": [MACHINE], **{"`%s`" % name: [m] for name, m in self.members.items()},
+                 **self.hosts}
+        assert phrase in known, "%s: who is %s?" % (self.name, phrase)
+        return [(host, {}) for host in known[phrase]]
+
+    def holds(self, phrase, host):
+        assert phrase in self.conditions, "%s: unknown condition: %s" % (self.name, phrase)
+        condition = self.conditions[phrase]
+        return condition(address_of(host)) if callable(condition) else condition
+
+    def turns(self, block):
+        """Returns (host, members) for each time that the block is typed."""
+        turns = self.named(block.hosts)
+        for phrase in block.conditions:
+            if phrase.startswith("for "):
+                turns = [(host, members) for host, _ in turns for _, members in self.named(phrase.removeprefix("for "))]
+            else:
+                turns = [(host, members) for host, members in turns if self.holds(phrase, host)]
+        return [(host, {**self.members, **members}) for host, members in turns]
+
+    def real(self, command, members):
+        """Replaces all in one pass, because a real name can be another one of the example."""
+        rules = [(re.escape(example), text) for example, text in sorted(self.texts.items(), key=lambda pair: -len(pair[0]))]
+        for form, separator, item in LISTS:
+            rules.append((r"\b{0}(?:{1}{0})+\b".format(form, separator), separator.join(map(item, self.site.members))))
+        for example, member in members.items():
+            address = r"10\.0\.0\.%s\b" % example[1:]
+            rules += [("https?://%s:2380" % address, member.peer_url), ("https?://%s:2379" % address, member.client_url),
+                      (address, member.host), (r"\b%s\b" % example, member.name)]
+        pattern = "|".join("(%s)" % form for form, _ in rules)
+        uncast = re.search(r"\bm\d\b|" + ADDRESS, re.sub(pattern, "", command))
+        assert not uncast, "%s: nobody plays %s in:\n%s" % (self.name, uncast.group(), command)
+        return re.sub(pattern, lambda found: rules[found.lastindex - 1][1], command)
+
+    def type_block(self, number, block, host, members, status):
+        command, tries = self.real(block.command, members), []
+
+        def succeeds():
+            tries.append(type_on(host, command))
+            return tries[-1].returncode == status if status else has_worked(tries[-1])
+
+        what = "%s, %s, step %d, on %s" % (self.page, self.name, number, host)
+        try:
+            if block.waits:
+                wait_for(succeeds, what, pause_s=0.5)
+            else:
+                assert succeeds(), "%s: exit status %d" % (what, tries[-1].returncode)
+        finally:
+            self.site.transcript.append("# %s\n%s%s" % (what, command, "".join("> " + line for line in tries[-1].stdout.splitlines(True))))
+        return tries[-1].stdout
