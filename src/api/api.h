@@ -17,6 +17,8 @@ enum peer_refusal {
     REFUSAL_TWIN,  /* two processes call with its id, and push each other out */
 };
 
+struct rollback_steps;
+
 #define API_NOT_CAUGHT_UP UINT64_MAX
 
 struct api {
@@ -49,6 +51,8 @@ struct api {
      * ready. A server begins with API_NOT_CAUGHT_UP, and takes the index of its first linearizable
      * read. */
     _Atomic uint64_t caught_up_index;
+    /* What is left of the newest rollback in steps, or NULL. A request takes it by an exchange. */
+    _Atomic(struct rollback_steps *) rollback_steps;
 };
 
 enum api_outcome {

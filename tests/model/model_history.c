@@ -476,7 +476,7 @@ static void roll_back(void)
         const struct node *n;
         size_t missing;
         struct rollback r;
-        rollback_plan(&r, v, key, index, SIZE_MAX);
+        rollback_plan(&r, v, key, index, SIZE_MAX, NULL);
         bool blocked = read_find(v, key, &n, &missing) == V2_NOT_DIR && r.written > 0;
         REQUIRE(commit_txn(&r.txn) == (blocked ? V2_NOT_DIR : V2_OK));
         if (r.complete && !blocked)

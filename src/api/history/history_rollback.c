@@ -11,6 +11,9 @@
 
 #include <inttypes.h>
 
+/* Steps are kept between requests, so they get only this part of what one request may hold. */
+#define STEPS_SHARE_OF_HOLD 8
+
 /* ---- the description ---- */
 
 /* `value` may be NULL. */
@@ -127,6 +130,8 @@ static enum v2_code judge_steps(const struct api_call *call, struct span key, ui
     uint64_t steps = 1U + (plan->later.n > 0) + (plan->written + plan->deleted) / TXN_OPS_MAX +
                      plan->kept_bytes / (LIMIT_FORM_BYTES / 2);
     bytes += steps * plan->txn.message.len;
+    if (bytes + rule->used <= rule->bytes) /* nothing will be dropped */
+        return V2_OK;
     for (size_t i = past_changes_until(rule, to); i < rule->n_changes; i++)
         bytes += rule->changes[i]->size;
     if (bytes <= rule->bytes)
@@ -178,31 +183,59 @@ static void add_conflicts(struct buf *b, const struct api_call *call,
     buf_lit(b, "]}\n");
 }
 
-static enum v2_code make_plan(struct rollback_change *r, const struct version *v,
-                              const struct history_request *h, struct buf *cause)
+/* Continues *STEPS if they belong to this rollback, and otherwise replaces them. */
+static bool plan_step(const struct api_call *call, struct span key, struct rollback_change *r,
+                      struct rollback_steps **steps)
 {
+    const struct version *v = view_version(call->view);
+    if (*steps != NULL && (*steps)->to == r->before && span_eq(buf_as_span(&(*steps)->key), key) &&
+        rollback_plan_next(&r->plan, v, *steps))
+        return true;
+    rollback_steps_free(*steps);
+    *steps = rollback_steps_new(key, r->before,
+                                num_min(ROLLBACK_STEPS_BYTES_MAX,
+                                        memory_hold_most(call->api->memory) / STEPS_SHARE_OF_HOLD));
+    if (rollback_plan(&r->plan, v, key, r->before, r->tree_bytes_max, *steps))
+        return true;
+    rollback_steps_free(*steps);
+    *steps = NULL;
+    return false;
+}
+
+static bool is_step(const struct history_request *h)
+{
+    return h->rollback == HISTORY_GO_BACK && h->partial && !h->dry_run;
+}
+
+static enum v2_code make_plan(const struct api_call *call, const struct history_request *h,
+                              struct rollback_change *r, struct rollback_steps **steps,
+                              struct buf *cause)
+{
+    const struct version *v = view_version(call->view);
     if (h->rollback == HISTORY_UNDO_NEWEST)
         return rollback_change_newest(r, v, h->key, cause);
     if (h->rollback == HISTORY_UNDO_CHANGE)
         return rollback_change_at(r, v, h->key, h->change, cause);
     enum v2_code code = past_resolve(v, h->key, &h->to, &r->before, cause);
-    if (code == V2_OK && !rollback_plan(&r->plan, v, h->key, r->before, r->tree_bytes_max))
-        return V2_NO_MEMORY;
-    return code;
+    if (code != V2_OK)
+        return code;
+    bool fits = is_step(h) ? plan_step(call, h->key, r, steps)
+                           : rollback_plan(&r->plan, v, h->key, r->before, r->tree_bytes_max, NULL);
+    return fits ? V2_OK : V2_NO_MEMORY;
 }
 
 /* The size of the past tree is not known before, so this reserves more memory with each attempt.
  * After V2_NO_MEMORY, `out` has the refusal. */
 static enum v2_code plan_within_memory(const struct api_call *call, const struct history_request *h,
-                                       struct rollback_change *r, struct buf *cause,
-                                       struct api_result *out)
+                                       struct rollback_change *r, struct rollback_steps **steps,
+                                       struct buf *cause, struct api_result *out)
 {
     struct memory_hold memory = {call->api->memory, 0};
     size_t bytes = MEMORY_HOLD_SMALL;
     do {
         rollback_fini(&r->plan);
         *r = (struct rollback_change){.tree_bytes_max = bytes};
-        enum v2_code code = make_plan(r, view_version(call->view), h, cause);
+        enum v2_code code = make_plan(call, h, r, steps, cause);
         memory_release(&memory);
         if (code != V2_NO_MEMORY)
             return code;
@@ -221,9 +254,11 @@ void history_rollback(const struct api_call *call, const struct history_request 
     const struct version *v = view_version(call->view);
     struct rollback_change r = {0};
     struct buf cause = {0};
-    enum v2_code code = plan_within_memory(call, h, &r, &cause, out);
+    struct rollback_steps *steps =
+        is_step(h) ? atomic_exchange(&call->api->rollback_steps, NULL) : NULL;
+    enum v2_code code = plan_within_memory(call, h, &r, &steps, &cause, out);
     if (code == V2_NO_MEMORY)
-        return; /* with neither plan nor cause */
+        return; /* without plan, steps or cause */
     r.plan.txn.message = span_make(h->message, h->message_len);
     if (code == V2_OK)
         code = judge(call, h, r.before, &r.plan, &cause);
@@ -241,6 +276,9 @@ void history_rollback(const struct api_call *call, const struct history_request 
         if (write != NULL)
             begin_body(&write->text, v, h, &r);
     }
+    if (steps != NULL && code == V2_OK && !r.plan.complete)
+        steps = atomic_exchange(&call->api->rollback_steps, steps);
+    rollback_steps_free(steps);
     buf_fini(&cause);
     rollback_fini(&r.plan);
 }

@@ -9,6 +9,7 @@
 #include "base/proto/limits.h"
 #include "base/systemd.h"
 #include "cluster/engine/engine.h"
+#include "data/store/history/rollback_steps.h"
 #include "server/clients/http_server.h"
 #include "server/serve/bootstrap.h"
 #include "server/serve/catch_up.h"
@@ -407,6 +408,7 @@ static void server_stop(struct server *s)
     http_server_stop(s->http); /* waits for what the guard has, too */
     guard_free(s->guard);
     listing_cache_free(s->api.listings);
+    rollback_steps_free(s->api.rollback_steps);
     listeners_close(&s->listeners);
     secure_stop(&s->secure);
     datadir_close(&s->dir);

@@ -19,6 +19,7 @@ struct level {
 
 struct planner {
     struct rollback *out;
+    struct rollback_steps *steps; /* or NULL */
     const struct version *version;
     const struct past_rule *rule;
     uint64_t kept_after;
@@ -30,46 +31,57 @@ struct planner {
     bool may_write_anew, has_written_anew;
 };
 
-/* The operation for the current path does not fit. If the last one has made room for it, that one
+/* The operation for NEXT does not fit. If the last one has made room for it, that one
  * moves to the next step too: no step may remove a key that the result has. */
-static void end_step(struct planner *p)
+static void end_step(struct rollback *out, struct span next)
 {
-    struct rollback *out = p->out;
     struct txn_list *list = &out->txn.then;
     const struct store_op *last = &list->op[list->n - 1].op;
     struct span path = span_from(buf_as_span(&out->paths), out->paths.len - last->path.len);
-    if (list->n > 1 && last->verb == OP_DELETE && path_within(buf_as_span(&p->path), path))
+    if (list->n > 1 && last->verb == OP_DELETE && path_within(next, path))
         list->n--;
     out->complete = false;
 }
 
-/* Adds OP for the current path, where NOW stands. The first one always fits: it was written once.
+/* Adds the operation to the step, if that has room. The first one always fits: it was written once.
  */
-static void add_op(struct planner *p, struct store_op op, const struct node *now)
+static void fill_step(struct planner *p, const struct rollback_op *r)
 {
     struct rollback *out = p->out;
     unsigned planned = out->txn.then.n + out->later.n;
+    p->sent_bytes += r->op.path.len + r->op.value.len;
+    p->replaced_bytes += r->replaced_bytes;
+    bool too_large = p->sent_bytes > LIMIT_FORM_BYTES || p->replaced_bytes > LIMIT_TXN_ANSWER_BYTES;
+    if (out->complete && (planned == TXN_OPS_MAX || (planned > 0 && too_large)))
+        end_step(out, r->op.path);
+    if (!out->complete)
+        return;
+    /* The pointer of the path is set when `paths` has stopped growing. */
+    buf_span(p->is_later ? &out->later_paths : &out->paths, r->op.path);
+    txn_list_add(p->is_later ? &out->later : &out->txn.then)->op = r->op;
+}
+
+/* Adds OP for the current path, where NOW stands. */
+static void add_op(struct planner *p, struct store_op op, const struct node *now)
+{
+    struct rollback *out = p->out;
     if (p->path.len > LIMIT_PATH_BYTES) { /* a POST has made it; no command can name it */
         out->left_alone++;
         return;
     }
-    out->kept_bytes += p->path.len + past_change_tree_size(now);
+    op.path = buf_as_span(&p->path);
+    struct rollback_op r = {op, now != NULL ? now->value_len : 0,
+                            op.path.len + past_change_tree_size(now)};
     if (op.verb == OP_DELETE) {
         out->deleted++;
     } else {
         out->written++;
-        out->kept_bytes += past_change_written_size(buf_as_span(&p->path), op.value.len);
+        r.kept_bytes += past_change_written_size(op.path, op.value.len);
     }
-    p->sent_bytes += p->path.len + op.value.len;
-    p->replaced_bytes += now != NULL ? now->value_len : 0;
-    bool too_large = p->sent_bytes > LIMIT_FORM_BYTES || p->replaced_bytes > LIMIT_TXN_ANSWER_BYTES;
-    if (out->complete && (planned == TXN_OPS_MAX || (planned > 0 && too_large)))
-        end_step(p);
-    if (!out->complete)
-        return;
-    op.path.len = p->path.len; /* the pointer is set when `paths` has stopped growing */
-    buf_span(p->is_later ? &out->later_paths : &out->paths, buf_as_span(&p->path));
-    txn_list_add(p->is_later ? &out->later : &out->txn.then)->op = op;
+    out->kept_bytes += r.kept_bytes;
+    fill_step(p, &r);
+    if (p->steps != NULL)
+        rollback_steps_add(p->steps, &r);
 }
 
 static void open_side(struct side *side, const struct node *dir)
@@ -290,6 +302,10 @@ static void compare_paths(struct planner *p, const struct past_tree *past, const
     const struct node *root = version_root(p->version);
     *p->out = (struct rollback){.complete = true};
     p->sent_bytes = p->replaced_bytes = 0;
+    if (p->steps != NULL) {
+        buf_clear(&p->steps->ops);
+        p->steps->is_cut = false;
+    }
     for (const struct span *path = paths; path < paths + n; path++) {
         const struct node *then, *now = edit_node_at(root, *path);
         size_t missing;
@@ -304,15 +320,12 @@ static void compare_paths(struct planner *p, const struct past_tree *past, const
     }
 }
 
-void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
-                         const struct past_tree *past, const struct span *paths, size_t n,
-                         uint64_t kept_after)
+static void plan(struct planner p, struct span key, const struct past_tree *past,
+                 const struct span *paths, size_t n)
 {
-    struct planner p = {.out = out,
-                        .version = v,
-                        .rule = past_rule_of(version_past(v), key),
-                        .kept_after = kept_after,
-                        .may_write_anew = true};
+    struct rollback *out = p.out;
+    p.rule = past_rule_of(version_past(p.version), key);
+    p.may_write_anew = true;
     compare_paths(&p, past, paths, n);
     if (!out->complete && p.has_written_anew) { /* a step could end with half a directory */
         rollback_fini(out);
@@ -320,19 +333,63 @@ void rollback_plan_paths(struct rollback *out, const struct version *v, struct s
         compare_paths(&p, past, paths, n);
         out->complete = out->complete && out->later.n == 0;
     }
-    finish_txn(out, key, edit_node_at(version_root(v), key));
+    finish_txn(out, key, edit_node_at(version_root(p.version), key));
     buf_fini(&p.path);
     mem_free(p.levels);
 }
 
+void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
+                         const struct past_tree *past, const struct span *paths, size_t n,
+                         uint64_t kept_after)
+{
+    plan((struct planner){.out = out, .version = v, .kept_after = kept_after}, key, past, paths, n);
+}
+
+static void note_step(struct rollback_steps *s, const struct rollback *r, const struct version *v)
+{
+    s->planned_at = version_index(v);
+    s->n_ops = r->txn.then.n;
+    s->written = r->written;
+    s->deleted = r->deleted;
+    s->left_alone = r->left_alone;
+    s->kept_bytes = r->kept_bytes;
+}
+
 bool rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index,
-                   size_t tree_bytes_max)
+                   size_t tree_bytes_max, struct rollback_steps *steps)
 {
     struct past_tree *past = past_tree_new(v, key, index, tree_bytes_max);
     if (past == NULL)
         return false;
-    rollback_plan_paths(out, v, key, past, &key, 1, UINT64_MAX);
+    plan((struct planner){.out = out, .steps = steps, .version = v, .kept_after = UINT64_MAX}, key,
+         past, &key, 1);
     past_tree_free(past); /* values are in the version or in its changes */
+    if (steps != NULL)
+        note_step(steps, out, v);
+    return true;
+}
+
+bool rollback_plan_next(struct rollback *out, const struct version *v, struct rollback_steps *steps)
+{
+    if (!rollback_steps_pass(steps, v))
+        return false;
+    struct planner p = {.out = out};
+    struct span key = buf_as_span(&steps->key);
+    struct rollback_op next;
+    size_t byte = steps->first_byte;
+    *out = (struct rollback){.complete = true,
+                             .written = steps->written,
+                             .deleted = steps->deleted,
+                             .left_alone = steps->left_alone,
+                             .kept_bytes = steps->kept_bytes};
+    while (out->complete && rollback_steps_read(steps, &byte, &next))
+        fill_step(&p, &next);
+    if (out->complete && steps->is_cut) {
+        rollback_fini(out);
+        return false;
+    }
+    finish_txn(out, key, edit_node_at(version_root(v), key));
+    note_step(steps, out, v);
     return true;
 }
 

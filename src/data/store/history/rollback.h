@@ -5,6 +5,7 @@
 #pragma once
 
 #include "data/store/history/past_tree.h"
+#include "data/store/history/rollback_steps.h"
 #include "data/store/txn.h"
 
 struct rollback {
@@ -26,11 +27,17 @@ struct rollback {
 };
 
 /* INDEX is from past_resolve for the same version and key. OUT borrows from KEY and from V.
- * Returns false, and leaves OUT as it is, if the past tree needs more than TREE_BYTES_MAX. */
+ * Returns false, and leaves OUT as it is, if the past tree needs more than TREE_BYTES_MAX.
+ * STEPS is NULL, or new for the same key and index; it then gets the operations of all steps. */
 bool rollback_plan(struct rollback *out, const struct version *v, struct span key, uint64_t index,
-                   size_t tree_bytes_max);
-/* The same for some PATHS at or below KEY, which are in path order and do not overlap. They return
- * to their state in PAST, but nodes that were created after the index KEPT_AFTER stay. */
+                   size_t tree_bytes_max, struct rollback_steps *steps);
+/* Takes the next step from STEPS, which OUT then borrows from. Returns false,
+ * with nothing in OUT to free, if the rollback has to be planned anew. */
+bool rollback_plan_next(struct rollback *out, const struct version *v,
+                        struct rollback_steps *steps);
+/* As rollback_plan, for some PATHS at or below KEY, which are in path order and do not overlap.
+ * They return to their state in PAST, but nodes that were created after the index KEPT_AFTER stay.
+ */
 void rollback_plan_paths(struct rollback *out, const struct version *v, struct span key,
                          const struct past_tree *past, const struct span *paths, size_t n,
                          uint64_t kept_after);

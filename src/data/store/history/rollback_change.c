@@ -53,7 +53,7 @@ enum v2_code rollback_change_newest(struct rollback_change *out, const struct ve
         }
         if (is_planned || !may_have_effect(v, &item))
             continue;
-        if (!rollback_plan(&out->plan, v, key, out->before, out->tree_bytes_max)) {
+        if (!rollback_plan(&out->plan, v, key, out->before, out->tree_bytes_max, NULL)) {
             past_list_fini(&list);
             return V2_NO_MEMORY;
         }

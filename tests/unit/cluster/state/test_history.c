@@ -219,7 +219,7 @@ TEST(a_large_rollback_goes_in_steps)
     remove_tree("/a");
     for (unsigned step = 0; step < 2; step++) {
         struct rollback r;
-        rollback_plan(&r, newest(), SPAN("/a"), TXN_OPS_MAX + 2, SIZE_MAX);
+        rollback_plan(&r, newest(), SPAN("/a"), TXN_OPS_MAX + 2, SIZE_MAX, NULL);
         ck_assert(r.complete == (step == 1) && r.written == (step == 1 ? 1 : TXN_OPS_MAX + 1));
         buf_clear(&text);
         struct command c = {.kind = txn_pack(&text, &r.txn)};
@@ -231,6 +231,78 @@ TEST(a_large_rollback_goes_in_steps)
     ck_assert_uint_eq(stats().files, TXN_OPS_MAX + 1);
 }
 
+/* Applies the plan, which it frees. */
+static void apply_step(struct rollback *r)
+{
+    buf_clear(&text);
+    struct command c = {.kind = txn_pack(&text, &r->txn)};
+    c.txn = buf_as_span(&text);
+    ck_assert_int_eq(apply(c), V2_OK);
+    rollback_fini(r);
+}
+
+/* Removes keys for three steps, and plans the first. */
+static struct rollback_steps *begin_steps(struct rollback *r, size_t bytes_max)
+{
+    put_many(2 * TXN_OPS_MAX + 1);
+    keep("/", 0, 0);
+    uint64_t to = version_index(newest());
+    struct rollback_steps *steps = rollback_steps_new(SPAN("/a"), to, bytes_max);
+    remove_tree("/a");
+    ck_assert(rollback_plan(r, newest(), SPAN("/a"), to, SIZE_MAX, steps));
+    return steps;
+}
+
+TEST(kept_steps_are_those_of_a_new_plan)
+{
+    struct rollback r, anew;
+    struct rollback_steps *steps = begin_steps(&r, SIZE_MAX);
+    while (!r.complete) {
+        apply_step(&r);
+        put("/elsewhere", "1", 0);
+        const struct version *v = newest();
+        ck_assert(rollback_plan_next(&r, v, steps));
+        ck_assert(rollback_plan(&anew, v, SPAN("/a"), steps->to, SIZE_MAX, NULL));
+        ck_assert(r.written == anew.written && r.kept_bytes == anew.kept_bytes &&
+                  r.complete == anew.complete &&
+                  r.txn.condition[0].tree == anew.txn.condition[0].tree &&
+                  span_eq(buf_as_span(&r.paths), buf_as_span(&anew.paths)));
+        rollback_fini(&anew);
+    }
+    apply_step(&r);
+    ck_assert_uint_eq(stats().files, 2 * TXN_OPS_MAX + 2);
+    rollback_steps_free(steps);
+}
+
+TEST(steps_are_not_used_after_a_step_that_failed)
+{
+    struct rollback r;
+    struct rollback_steps *steps = begin_steps(&r, SIZE_MAX);
+    rollback_fini(&r);
+    ck_assert(!rollback_plan_next(&r, newest(), steps));
+    rollback_steps_free(steps);
+}
+
+TEST(steps_are_not_used_after_another_change_of_the_key)
+{
+    struct rollback r;
+    struct rollback_steps *steps = begin_steps(&r, SIZE_MAX);
+    apply_step(&r);
+    put("/a/service", "up", OP_HAS_TTL);
+    ck_assert(!rollback_plan_next(&r, newest(), steps));
+    rollback_steps_free(steps);
+}
+
+TEST(steps_beyond_their_limit_are_planned_anew)
+{
+    struct rollback r;
+    struct rollback_steps *steps = begin_steps(&r, (size_t)TXN_OPS_MAX * 48);
+    apply_step(&r);
+    ck_assert(!rollback_plan_next(&r, newest(), steps) && steps->first_byte > 0);
+    ck_assert_uint_le(steps->ops.len, steps->bytes_max);
+    rollback_steps_free(steps);
+}
+
 TEST(what_expired_with_a_parent_of_the_rule_is_not_revived)
 {
     struct rollback r;
@@ -238,7 +310,7 @@ TEST(what_expired_with_a_parent_of_the_rule_is_not_revived)
     put("/p", "", OP_DIR | OP_HAS_TTL);
     put("/p/a/k", "1", 0);
     expire_at(10);
-    rollback_plan(&r, newest(), SPAN("/p/a/k"), 3, SIZE_MAX);
+    rollback_plan(&r, newest(), SPAN("/p/a/k"), 3, SIZE_MAX, NULL);
     ck_assert(r.txn.then.n == 0 && r.left_alone == 1);
     rollback_fini(&r);
 }
@@ -304,7 +376,7 @@ static bool loads(struct span lines)
             &(struct render_past_scope){.before = UINT64_MAX, .limit = 99, .bytes_max = SIZE_MAX});
         for (uint64_t index = first->oldest; index <= version_index(v); index++) {
             struct rollback r;
-            rollback_plan(&r, v, past_rule_key(first), index, SIZE_MAX);
+            rollback_plan(&r, v, past_rule_key(first), index, SIZE_MAX, NULL);
             rollback_fini(&r);
         }
         store_unpin(loaded.store, 0);
