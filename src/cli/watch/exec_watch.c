@@ -160,6 +160,7 @@ enum exit_status exec_watch_run(struct session *s, const struct opts *o)
                 o->args[1]);
         return EXIT_ARGUMENTS;
     }
+    s->client.spreads = true;
     status = session_open(s, true);
     if (status != EXIT_FINE)
         return status;

@@ -192,13 +192,17 @@ static void pause_before_next(const struct client *c, struct outage *o)
     o->pause_ms = o->pause_ms * 2 < PAUSE_MAX_MS ? o->pause_ms * 2 : PAUSE_MAX_MS;
 }
 
-/* Whether to try again after a failure of the network. */
+/* Whether to retry after a failure of the network, or a refusal for lack of a leader. Without an
+ * index, a watch would miss the changes between the end of the outage and its next attempt. */
 static bool outlast(const struct session *s, const struct waiter *w, struct outage *o,
                     const struct fail *f)
 {
     if (f->begun && !w->forever)
         return ++o->cuts < s->client.endpoints.count;
-    if (!w->connected || !w->forever)
+
+    bool awaits_leader = f->no_leader && w->next_index > 0;
+
+    if (!awaits_leader && !(w->forever && (w->connected || o->told)))
         return false;
     if (f->begun) {
         o->pause_ms = PAUSE_MIN_MS;
@@ -220,11 +224,14 @@ static bool is_history_lost(const struct waiter *w, const struct fail *f)
     return f->code == V2_EVENT_INDEX_CLEARED && w->connected && f->index >= w->next_index;
 }
 
-/* False also if the time has run out while no server could be reached: that is an error. */
+/* False also if the time has run out during an outage: that is an error. A gateway may hold back
+ * the head of a response, so it is enough that the request was sent if no outage is known. */
 static bool has_waited_to_the_end(const struct session *s, const struct waiter *w,
-                                  const struct fail *f)
+                                  const struct outage *o, const struct fail *f)
 {
-    return !client_has_time(&s->client) && (w->forever && !w->classic ? w->stream.open : f->sent);
+    if (client_has_time(&s->client))
+        return false;
+    return w->forever && !w->classic ? w->stream.open : f->begun || (f->sent && !o->told);
 }
 
 enum exit_status wait_next(struct session *s, struct waiter *w, struct event_reply *out)
@@ -248,11 +255,11 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
                 w->next_index = out->index + 1;
             continue;
         }
-        if (has_waited_to_the_end(s, w, &f)) {
+        if (has_waited_to_the_end(s, w, &outage, &f)) {
             status = EXIT_NO_CHANGE;
             break;
         }
-        if (f.begun)
+        if (f.begun || (f.no_leader && w->next_index == 0))
             note_begin(w, f.index);
         if (is_history_lost(w, &f)) {
             fprintf(stderr, "changes of %s from index %llu to %llu are no longer known\n", w->key,
@@ -310,6 +317,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
     if (wait_ns > 0)
         client_limit_time(&s->client, wait_ns);
     w.stream.deadline_ns = s->client.limit_ns;
+    s->client.spreads = true;
 
     enum exit_status status = key_begin(s, o, &w.key);
 

@@ -236,6 +236,8 @@ static void add_failure(const struct client *c, const struct endpoint *to, struc
 
     buf_printf(&all->text, "; error #%zu: %s", number, cause);
     all->connection = all->connection && one->connection;
+    all->no_leader = all->no_leader || one->no_leader;
+    all->index = num_max(all->index, one->index);
     if (!fail_is_unanswered(one) && all->cause != FAIL_BUSY)
         all->cause = one->cause;
     if (c->is_etcdctl) { /* quirk: each cause is printed twice */
@@ -337,6 +339,7 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
         if (uncertain && c->is_lasting && fail_is_unanswered(f))
             c->pinned = (at + 1) % count;
         if (uncertain || f->final || (r->bare_failure && i + 1 == turns)) {
+            (void)is_begun(r, out, f);
             fail_fini(&all);
             return ERR_NET;
         }

@@ -68,6 +68,10 @@ static void judge_refusal(const struct http_reply *reply, struct span reason, st
     };
 
     f->sent = reply->status != 501 && reply->status != 505 && !refusal_is_own_503(reply);
+    /* A read that times out waiting for a leader gets the same status and code. */
+    f->no_leader = reply->status == 500 && reply_code(reply) == V2_RAFT_INTERNAL;
+    if (f->no_leader && !num_u64(buf_as_span(&reply->etcd_index), &f->index))
+        f->index = 0;
     for (size_t i = 0; i < CP_COUNT(refusals); i++) {
         if (span_starts(reason, span_of(refusals[i].begin))) {
             f->sent = false;

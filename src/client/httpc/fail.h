@@ -28,6 +28,7 @@ struct fail {
     bool certificate_refused; /* the server wants a client certificate, or another one */
     bool no_endpoints; /* the cluster publishes none */
     bool begun;        /* a waiting request was accepted, then cut; index is that of its head */
+    bool no_leader;    /* a member refused for lack of a leader; index is the highest one named */
     int code;          /* of an answer of the key API, 0 otherwise */
     uint64_t index;    /* the index such an answer names, or of BEGUN */
     size_t index_at;   /* where that index begins in the text; 0: it is not there */
