@@ -128,7 +128,7 @@ void api_read_reply(struct api *a, unsigned slot, const struct api_request *rq,
     if (done->code == V2_OK)
         api_handle(a, slot, &confirmed, out);
     else
-        api_error(&out->reply, done->code, buf_as_span(&done->cause), 0);
+        api_error(&out->reply, done->code, buf_as_span(&done->cause), done->refusal_index);
     api_read_forget(&done);
 }
 

@@ -122,9 +122,10 @@ def ended(s):
         return True
 
 
-def open_watch(server, path, query="wait=true&stream=true", **how):
+def open_watch(server, path, query="wait=true&stream=true", headers="", **how):
+    """HEADERS are whole lines. Without any, the server takes the caller for copse's own client."""
     s = server.connect(**how)
-    s.sendall(("GET /v2/keys%s?%s HTTP/1.1\r\nHost: a\r\n\r\n" % (path, query)).encode())
+    s.sendall(("GET /v2/keys%s?%s HTTP/1.1\r\nHost: a\r\n%s\r\n" % (path, query, headers)).encode())
     return s
 
 

@@ -98,8 +98,14 @@ bool api_awaits_accounts(const struct api_call *call)
            !accounts_enabled(version_accounts(view_version(call->view)));
 }
 
-/* Returns true if the request must wait for this member's first linearizable read. */
-static bool waits_to_catch_up(const struct api_call *call, struct api_result *out)
+uint64_t api_refusal_index(const struct api_call *call)
+{
+    uint64_t index = version_index(view_version(call->view));
+    bool has_caught_up = index >= atomic_load(&call->api->caught_up_index);
+    return has_caught_up && !engine_is_loading(call->api->engine) ? index : 0;
+}
+
+bool api_waits_to_catch_up(const struct api_call *call, struct api_result *out)
 {
     uint64_t index = version_index(view_version(call->view));
     if (index >= atomic_load(&call->api->caught_up_index))
@@ -119,7 +125,7 @@ static inline bool write_waits(const struct api_call *call, enum grant_need need
 {
     if ((call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD) && need != GRANT_WRITE)
         return false;
-    return waits_to_catch_up(call, out);
+    return api_waits_to_catch_up(call, out);
 }
 
 /* Sets the caller of the view. A refusal has the form that goes with ASK. */
@@ -137,7 +143,7 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
                                                 "are most of the members up?");
         return false;
     }
-    if (!api_is_ready(call) && waits_to_catch_up(call, out)) /* its keys and accounts are old */
+    if (!api_is_ready(call) && api_waits_to_catch_up(call, out)) /* its keys and accounts are old */
         return false;
     const struct accounts *accounts = version_accounts(view_version(call->view));
     if (!accounts_enabled(accounts) || call->view->caller.kind != CALLER_NOBODY)

@@ -23,3 +23,9 @@ bool api_may(const struct api_call *call, const struct grant_ask *ask);
 bool api_may_inside(const struct api_call *call, struct grant_ask ask);
 
 #define API_OTHER_DATA "this member's data differs from the cluster's: run copse status"
+
+/* Returns true if the request must wait for this member's first linearizable read. */
+bool api_waits_to_catch_up(const struct api_call *call, struct api_result *out);
+/* The index for the refusal of a watch: its client goes on from there when a leader is back. It is
+ * 0 until this member has caught up, because old writes would then look like changes. */
+uint64_t api_refusal_index(const struct api_call *call);

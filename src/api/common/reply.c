@@ -138,7 +138,8 @@ bool api_watch_head(const struct watch_head *w, const struct watch_spec *spec,
                    "the requested history has been cleared [%" PRIu64 "/%" PRIu64 "]", w->oldest,
                    spec->after + 1);
     else
-        api_error(out, w->code, span_of(w->cause), 0);
+        api_error(out, w->code, span_of(w->cause),
+                  w->code == V2_RAFT_INTERNAL ? spec->refusal_index : 0);
     return false;
 }
 

@@ -14,6 +14,10 @@ struct watch_spec {
     uint32_t timeout_s;
     uint64_t after;      /* the client has all events up to it; WATCH_FROM_NOW: it wants none */
     uint64_t state_from; /* the state is of this index or a later one */
+    uint64_t refusal_index; /* see api_refusal_index */
+    /* It stays open without a leader. If it must end without an event, it is broken off, because
+     * its client would take a complete response for a change. */
+    bool outlasts_outage;
     bool stream;         /* more than one event */
     bool follows;        /* /v2/watch: reset, state, sync, and errors as lines */
     bool state;          /* follows: begins with the state */

@@ -12,15 +12,22 @@ static bool admit_watch(const struct api_call *call, const struct keys_request *
                         const struct grant_ask *ask, struct api_result *out)
 {
     watch_spec_add(&out->watch, k->path, k->recursive);
-    bool admitted = api_admit_watch(call, ask, out->watch.rights, out);
+    bool admitted = api_admit_watch(call, ask, out->watch.rights, out) &&
+                    !(k->outlasts_outage && api_waits_to_catch_up(call, out));
     if (!admitted)
         watch_spec_fini(&out->watch);
+    if (out->outcome == API_READ && k->outlasts_outage) { /* held until this member has caught up */
+        out->read->outlasts_outage = out->read->has_timeout = true;
+        out->read->timeout_s = LIMIT_WATCH_LEADERLESS_S;
+    }
     return admitted;
 }
 
-static void watch(const struct keys_request *k, struct api_result *out)
+static void watch(const struct api_call *call, const struct keys_request *k, struct api_result *out)
 {
     out->watch.after = k->wait_index > 0 ? k->wait_index - 1 : WATCH_FROM_NOW;
+    out->watch.refusal_index = api_refusal_index(call);
+    out->watch.outlasts_outage = k->outlasts_outage;
     out->watch.stream = k->stream;
     out->watch.has_timeout = k->has_timeout;
     out->watch.timeout_s = (uint32_t)k->timeout_s;
@@ -74,7 +81,7 @@ static void keys_handle(const struct api_call *call, struct api_result *out)
     else if (k.kind == KEYS_WRITE)
         keys_write(call, &k, out);
     else if (k.kind == KEYS_WATCH)
-        watch(&k, out);
+        watch(call, &k, out);
     else if (!waits(call, &k, out) && !api_refuse_loading(call, out))
         keys_read(call, &k, out);
     keys_request_fini(&k);

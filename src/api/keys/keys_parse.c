@@ -327,6 +327,7 @@ enum v2_code keys_parse(const struct api_request *rq, struct span key_path, stru
     if (rq->method == V2_M_GET || rq->method == V2_M_HEAD) {
         /* quirk: quorum outdoes wait (watch-quorum) */
         out->kind = d.wait && !out->quorum ? KEYS_WATCH : KEYS_READ;
+        out->outlasts_outage = out->kind == KEYS_WATCH && !out->has_timeout && !rq->is_own_client;
         return V2_OK;
     }
     out->kind = KEYS_WRITE;

@@ -15,6 +15,7 @@ struct keys_request {
     bool recursive, sorted, quorum, stream;
     uint64_t names; /* of the parameters that came, as FORM_BIT */
     uint64_t wait_index;
+    bool outlasts_outage; /* KEYS_WATCH: see watch_spec */
     bool has_at, has_min_index, has_timeout;
     struct past_when at; /* KEYS_READ: which earlier state is read */
     uint64_t min_index;  /* KEYS_READ: how new the state must be */

@@ -134,7 +134,10 @@ static bool waits(const struct watch_request *w, const struct api_call *call,
     uint64_t index = version_index(view_version(call->view));
     bool ahead = w->since != WATCH_FROM_NOW && w->since > index;
     bool quorum = w->quorum || (call->api->quorum_reads && !w->has_min_index);
-    return api_waits(call, ahead || quorum, w->min_index, out);
+    if (!api_waits(call, ahead || quorum, w->min_index, out))
+        return false;
+    out->read->refusal_index = api_refusal_index(call);
+    return true;
 }
 
 static void finish(const struct watch_request *w, const struct api_call *call,
@@ -146,6 +149,7 @@ static void finish(const struct watch_request *w, const struct api_call *call,
     spec->framed = call->rq->takes_events;
     spec->timeout_s = (uint32_t)w->timeout_s;
     spec->after = w->since;
+    spec->refusal_index = api_refusal_index(call);
     /* An index that nobody has belongs to data that was lost. */
     spec->state = w->since == 0 || (w->since != WATCH_FROM_NOW && w->since > index);
     if (w->quorum || w->has_min_index || call->api->quorum_reads)

@@ -23,7 +23,8 @@ void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct e
     s->watch.subscription = (struct subscription){.watchers = s->spec.watchers,
                                                   .n_watchers = s->spec.n_watchers,
                                                   .stream = s->spec.stream,
-                                                  .any_removal = s->spec.follows};
+                                                  .any_removal = s->spec.follows,
+                                                  .outlasts_outage = s->spec.outlasts_outage};
 }
 
 static void free_state(struct watch_stream *s)
@@ -58,13 +59,24 @@ static void end(struct watch_stream *s)
     s->phase = WATCH_ENDED;
 }
 
+/* For an end that the client has not asked for. */
+static void break_off(struct watch_stream *s)
+{
+    if (!s->spec.outlasts_outage) {
+        end(s);
+        return;
+    }
+    s->broken = true;
+    s->phase = WATCH_ENDED;
+}
+
 void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *cause)
 {
     s->head.code = code;
     s->head.cause = cause;
     if (s->spec.follows)
         watch_queue_add(&s->queue, watch_line_error(code, cause, s->spec.framed));
-    end(s);
+    break_off(s);
 }
 
 void watch_stream_end(struct watch_stream *s, uint64_t index)
@@ -74,6 +86,14 @@ void watch_stream_end(struct watch_stream *s, uint64_t index)
     if (s->phase == WATCH_LIVE && s->spec.follows && s->synced < (index > s->at ? index : s->at))
         watch_stream_sync(s, index);
     end(s);
+}
+
+void watch_stream_interrupt(struct watch_stream *s, uint64_t index)
+{
+    if (s->phase != WATCH_ENDED && s->spec.outlasts_outage)
+        break_off(s);
+    else
+        watch_stream_end(s, index);
 }
 
 void watch_stream_revoke(struct watch_stream *s)
@@ -344,7 +364,7 @@ void watch_stream_ended(struct watch_stream *s)
     } else if (s->spec.follows) {
         watch_stream_fail(s, V2_RAFT_INTERNAL, "etcdserver: no leader");
     } else {
-        end(s);
+        break_off(s);
     }
 }
 

@@ -54,7 +54,7 @@ struct watch_stream {
     struct shared_pins *pins;
     uint16_t slot; /* at the store: the worker's */
 
-    bool broken; /* ENDED without a last line: events are lost */
+    bool broken; /* ENDED, and the client must see that the response is incomplete */
     enum watch_phase phase;
     uint64_t at;     /* all events up to it were queued */
     uint64_t synced; /* the client was told so up to this index, and of no event since */
@@ -97,6 +97,8 @@ void watch_stream_fall_back(struct watch_stream *s);
 void watch_stream_sync(struct watch_stream *s, uint64_t index);
 /* Queues the end, behind a sync line where that can be. */
 void watch_stream_end(struct watch_stream *s, uint64_t index);
+/* The same when the server stops, but one that outlasts outages is broken off. */
+void watch_stream_interrupt(struct watch_stream *s, uint64_t index);
 /* Ends it with an error. CAUSE: static. */
 void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *cause);
 bool watch_stream_is_allowed(const struct watch_stream *s, const struct accounts *a);

@@ -42,6 +42,9 @@
 /* Seconds without a line after which /v2/watch says up to which index its client knows everything.
  */
 #define LIMIT_WATCH_SILENT_S 15
+/* A classic watch outlasts an outage, but a member without a leader breaks it off after each so
+ * many seconds: it may be cut off from a cluster that is well. */
+#define LIMIT_WATCH_LEADERLESS_S 300
 /* Keys and trees of one watch. */
 #define LIMIT_WATCH_KEYS 100
 /* Watches that begin in one turn of the engine, each of which may look at a block of events; the

@@ -152,10 +152,17 @@ static void take_mail(struct engine *e)
 /* ---- the turn ---- */
 
 /* Nobody knows for how long what this member shows will be old. */
-static void end_stale_reads(struct engine *e)
+static void end_stale_reads(struct engine *e, enum outage outage)
 {
-    watches_end(e->state.hub);
-    quorum_reads_fail(&e->quorum_reads, CAUSE_NO_LEADER);
+    bool is_excluded = lineage_guard_is_excluded(&e->guard);
+    if (is_excluded || outage == OUTAGE_LONG)
+        watches_end(e->state.hub);
+    else if (outage == OUTAGE_BEGINS)
+        watches_end_for_outage(e->state.hub);
+    if (is_excluded)
+        quorum_reads_fail(&e->quorum_reads, CAUSE_NO_LEADER);
+    else if (outage != OUTAGE_NONE)
+        quorum_reads_fail_for_outage(&e->quorum_reads, CAUSE_NO_LEADER);
 }
 
 /* Whether this member decides alone is told in the turn of the change that ends it: nobody else can
@@ -231,7 +238,8 @@ static void serve_watches(struct engine *e)
     struct watch_begin now = {.etcd_index = store_index(e->state.store),
                               .raft_index = metric_get(&e->published.raft_index),
                               .raft_term = metric_get(&e->published.raft_term),
-                              .leaderless = e->leadership.leaderless || engine_is_loading(e),
+                              .leaderless = e->leadership.leaderless,
+                              .loading = engine_is_loading(e),
                               .store = e->state.store,
                               .last_turn = atomic_load(&e->env.stopping)};
     unsigned begun = watches_serve(&e->watches, e->state.hub, &now);
@@ -265,8 +273,7 @@ static void turn(struct engine *e, bool follows_log)
     if (env->now_ms >= tick_deadline_ms(e))
         consensus_tick(env->consensus, env->now_ms);
     membership_sync_turn(&e->membership_sync);
-    if (!leadership_turn(&e->leadership, e->log.last_lsn) || lineage_guard_is_excluded(&e->guard))
-        end_stale_reads(e);
+    end_stale_reads(e, leadership_turn(&e->leadership, e->log.last_lsn));
     if (founding_turn(&e->founding))
         peer_addresses_reconnect(&e->peer_addresses);
     peer_addresses_turn(&e->peer_addresses);

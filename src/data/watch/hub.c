@@ -82,7 +82,8 @@ static size_t gather(const struct list *watchers, uint64_t index, struct subscri
     return n;
 }
 
-void hub_end(struct hub *h, uint64_t index, void (*ended)(struct subscription *s))
+static void end_some(struct hub *h, uint64_t index, bool for_outage,
+                     void (*ended)(struct subscription *s))
 {
     struct subscription **all = mem_alloc((h->watchers + 1) * sizeof(struct subscription *));
     size_t n = 0;
@@ -93,10 +94,22 @@ void hub_end(struct hub *h, uint64_t index, void (*ended)(struct subscription *s
     for (size_t i = 0; i < n; i++) {
         if (!all[i]->registered) /* it has several watchers */
             continue;
+        if (for_outage && all[i]->outlasts_outage)
+            continue;
         hub_cancel(h, all[i]);
         ended(all[i]);
     }
     mem_free(all);
+}
+
+void hub_end(struct hub *h, uint64_t index, void (*ended)(struct subscription *s))
+{
+    end_some(h, index, false, ended);
+}
+
+void hub_end_for_outage(struct hub *h, void (*ended)(struct subscription *s))
+{
+    end_some(h, UINT64_MAX, true, ended);
 }
 
 size_t hub_watchers(const struct hub *h)

@@ -32,6 +32,7 @@ struct subscription {
     uint64_t after;      /* only events with a higher index; grows with those that were pushed */
     bool stream;         /* gets more than one event */
     bool any_removal;    /* hears that a directory above was removed even if its node never stood */
+    bool outlasts_outage; /* hub_end_for_outage leaves it alone */
     bool registered;     /* hub: true while the hub holds it */
     /* Called for each event, once and in order, on the engine thread; must not call the hub. Shares
      * EVENT (ref it to keep it). */
@@ -73,6 +74,8 @@ void hub_announce_trial(struct hub *h, struct span report);
 /* Forgets all subscriptions whose first index of interest is before INDEX, and calls ENDED for
  * each; it must not call the hub. */
 void hub_end(struct hub *h, uint64_t index, void (*ended)(struct subscription *s));
+/* The same for all subscriptions without `outlasts_outage`. */
+void hub_end_for_outage(struct hub *h, void (*ended)(struct subscription *s));
 
 /* Gives what the history keeps: all events from index *OLDEST on. */
 struct event_list hub_history(struct hub *h, uint64_t *oldest);

@@ -45,6 +45,7 @@ static struct api_request request_of(const struct request *k)
         .authorization = k->authorization,
         .if_match = buf_as_span(&k->if_match),
         .if_none_match = buf_as_span(&k->if_none_match),
+        .is_own_client = k->is_own_client,
         .takes_events = k->takes_events,
         .last_event_id = k->last_event_id,
         .cert_user = request_cert_user(k),
@@ -180,9 +181,7 @@ void answer_request(struct request *k)
     const char *names = k->worker->server->conf.host_names;
 
     k->begin_ns = clock_mono_ns(&clock_system);
-    /* /livez tells nothing, and a health check knows only an address. */
-    if (names != NULL && k->conn->tls == NULL && !host_allowed(names, host_name(k->host)) &&
-        !span_eq(k->path_query, SPAN("/livez"))) {
+    if (host_is_refused(names, k->conn, k->host, k->path_query)) {
         struct api_reply r = {.status = 421, .type = API_TYPE_TEXT_NOSNIFF};
 
         host_refusal(&r.body, host_name(k->host));

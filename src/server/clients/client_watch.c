@@ -454,7 +454,7 @@ void client_watch_drain(struct client_watch *s)
         reply_unavailable(client->request, CAUSE_STOPPED);
         return;
     }
-    watch_stream_end(&s->stream, s->worker->complete);
+    watch_stream_interrupt(&s->stream, s->worker->complete);
     follow_phase(s);
     httpd_stream_wake(&client->conn);
     if (httpd_stream_is_stalled(&client->conn))

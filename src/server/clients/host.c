@@ -1,6 +1,17 @@
 #include "server/clients/host.h"
 
+#include "base/proto/url.h"
 #include "server/clients/cors.h"
+
+struct span host_of_request(const struct httpd_head *head)
+{
+    struct span target = head->target;
+    struct span authority = span_make(target.ptr, target.len - url_without_authority(target).len);
+
+    (void)span_cut(&authority, '/'); /* the scheme, and its two slashes */
+    (void)span_cut(&authority, '/');
+    return authority.len > 0 ? authority : httpd_find_header(head, "Host");
+}
 
 struct span host_name(struct span host)
 {
@@ -22,6 +33,14 @@ bool host_allowed(const char *allowed, struct span name)
 {
     /* A list of the same form as that of origins. */
     return allowed == NULL || allowed[0] == '\0' || cors_allow_origin(allowed, name).ptr != NULL;
+}
+
+bool host_is_refused(const char *allowed, const struct httpd_conn *conn, struct span host,
+                     struct span path_query)
+{
+    /* /livez tells nothing, and a health check knows only an address. */
+    return allowed != NULL && conn->tls == NULL && !host_allowed(allowed, host_name(host)) &&
+           !span_eq(path_query, SPAN("/livez"));
 }
 
 void host_refusal(struct buf *b, struct span name)

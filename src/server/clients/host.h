@@ -4,10 +4,16 @@
 
 #include "base/buf.h"
 #include "base/span.h"
+#include "net/httpd/httpd.h"
 
+/* The host and port that a request names: in its target, or else in the header Host. */
+struct span host_of_request(const struct httpd_head *head);
 /* HOST without its port. As Go splits it: what it cannot take apart stays whole. */
 struct span host_name(struct span host);
 /* ALLOWED: names separated by commas, "*" or nothing for every one; may be NULL. */
 bool host_allowed(const char *allowed, struct span name);
+/* Whether a request for PATH_QUERY, which names HOST, gets HTTP 421 and host_refusal. */
+bool host_is_refused(const char *allowed, const struct httpd_conn *conn, struct span host,
+                     struct span path_query);
 /* What a request to another NAME is answered with. */
 void host_refusal(struct buf *b, struct span name);

@@ -22,6 +22,7 @@ struct request {
     bool same_origin;       /* a browser says that the page is this site's own */
     bool other_site;        /* or that it is of another origin */
     bool for_other_cluster; /* X-Copse-Cluster-Id is not this member's */
+    bool is_own_client;     /* see user_agent_is_copse */
     bool takes_events;      /* a browser wants /v2/watch as server-sent events */
     struct span path_query; /* without scheme and host */
     struct span host;       /* what the target names, else the header */

@@ -4,6 +4,8 @@
 #include "base/hex.h"
 #include "base/proto/peer_url.h"
 #include "server/clients/cors.h"
+#include "server/clients/host.h"
+#include "server/clients/user_agent.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -15,7 +17,6 @@
 struct headers {
     unsigned hosts;
     bool other_expect, has_range;
-    struct span accept;
 };
 
 static bool is_host(struct span s)
@@ -64,8 +65,6 @@ static void take_header(struct request *k, struct headers *h, struct span name, 
         k->host = value;
     } else if (IS(name, "Content-Type")) {
         keep_first(&k->content_type, value);
-    } else if (IS(name, "Accept")) {
-        keep_first(&h->accept, value);
     } else if (IS(name, "Authorization")) {
         keep_first(&k->authorization, value);
     } else if (IS(name, "Content-Range")) {
@@ -145,21 +144,6 @@ static struct span path_of(struct span t)
     return i < t.len ? span_from(t, i) : SPAN("/");
 }
 
-/* The host and port of "scheme://host/path" that path_of has let pass; of others nothing. */
-static struct span authority_of(struct span t)
-{
-    size_t from, to;
-
-    if (!isalpha((unsigned char)t.ptr[0]))
-        return (struct span){0};
-    for (from = 0; t.ptr[from] != '/'; from++)
-        ;
-    from += 2;
-    for (to = from; to < t.len && t.ptr[to] != '/'; to++)
-        ;
-    return span_make(t.ptr + from, to - from);
-}
-
 /* Gives the reason for a 400, or NULL. */
 static const char *find_fault(const struct request *k, const struct headers *h, struct span target)
 {
@@ -176,7 +160,6 @@ static const char *find_fault(const struct request *k, const struct headers *h, 
 
 bool request_head_take(struct request *k, const struct httpd_head *head)
 {
-    static const char events[] = "text/event-stream";
     struct headers h = {0};
 
     k->method = method_of(head->method.ptr, head->method.len);
@@ -199,11 +182,10 @@ bool request_head_take(struct request *k, const struct httpd_head *head)
         return false;
     }
 
-    struct span authority = authority_of(head->target);
-
-    if (authority.len > 0)
-        k->host = authority;
-    k->takes_events = h.accept.len > 0 && span_starts(k->path_query, SPAN("/v2/watch")) &&
-                      memmem(h.accept.ptr, h.accept.len, events, sizeof(events) - 1) != NULL;
+    if (head->target.ptr[0] != '/')
+        k->host = host_of_request(head);
+    k->is_own_client = user_agent_is_copse(head);
+    k->takes_events =
+        span_starts(k->path_query, SPAN("/v2/watch")) && user_agent_takes_events(head);
     return true;
 }

@@ -1,20 +1,29 @@
 #!/usr/bin/env python3
 # suites: slow thread long
-"""/v2/watch with three members. Some are killed now and then: copies that clients keep are the tree at each sync. And what a
-member says that has no leader."""
+"""/v2/watch with three members. Some are killed now and then: copies that clients keep are the tree at each sync. And what
+becomes of watches when a member has no leader, or stops."""
+import contextlib
 import http.client
 import json
 import math
 import random
+import re
+import signal
 import sys
 import time
 
+from proxy import read_to
+
 from lib import harness
+from lib.background import Background
+from lib.client import basic
 from lib.cluster import Cluster
-from lib.harness import wait_for
+from lib.harness import open_watch, wait_for
 from lib.loop import Loop
+from lib.member import Member
 from lib.watch_copy import WatchCopy, compare
 
+WARNING = "Waiting for the cluster to come back"
 NAMES = ["a", "b", "_h", "c/d", "c/e", "c/_i/j", "f/g/h"]
 WATCHED = [[("tree", "/w")], [("key", "/w/1/a"), ("tree", "/w/2")], [("tree", "/w"), ("tree", "/w/1/_h"), ("key", "/w/2/c/_i/j")],
            [("tree", "/w/1/c"), ("tree", "/w/1"), ("key", "/w/3/b")], [("tree", "/w/3/f/g")], [("key", "/w/1/_h")]]
@@ -154,6 +163,91 @@ def test_without_a_leader():
         stream = watch(left, "key=/a&since=%d" % index)
         g.all[0].insist("/a", "y")
         assert json.loads(stream.readline())["node"]["value"] == "y"
+
+
+def is_broken_off(response):
+    try:
+        response.read()
+    except http.client.IncompleteRead:
+        return True
+    return False
+
+
+def test_classic_watches_without_a_leader():
+    """Those of scripts stay open. Those with a timeout end, and so do those of our own client, which retries."""
+    with Cluster(3) as g, contextlib.ExitStack() as stack:
+        g.start()
+        left = g.all[2]
+        left.insist("/a", "old")
+        index = left.index()
+        staying = [stack.enter_context(open_watch(left, "/a", "wait=true", headers=name + ": x\r\n"))
+                   for name in ("User-Agent", "Accept", "Accept-Encoding")]
+        own, timed = stack.enter_context(open_watch(left, "/a", "wait=true")), left.stream("/v2/keys/a?wait=true&timeout=3600")
+        wait_for(lambda: left.watchers() == 5, "the watches do not begin")
+        for m in g.all[:2]:
+            m.kill()
+        assert timed.read() == b"" and read_to(own, b"\r\n0\r\n\r\n")
+        assert left.watchers() == 3
+        for path in "/v2/keys/a?wait=true&timeout=9", "/v2/watch?key=/a&since=now", "/v2/watch?key=/a&quorum=true":
+            refusal = left.ask("GET", path)
+            assert (refusal.status, refusal.json["index"], refusal.headers["X-Etcd-Index"]) == (500, index, str(index)), (path, refusal)
+        new = left.stream("/v2/keys/a?wait=true")
+        assert left.ask("GET", "/v2/keys/a?wait=true&waitIndex=%d" % index).json["node"]["value"] == "old"
+
+        clients = [stack.enter_context(Background(left.ctl_words(*words))) for words in (
+            ["watch", "/a"], ["watch", "--forever", "/a"], ["exec-watch", "/a", "--", "printenv", "ETCD_WATCH_VALUE"])]
+        for client in clients:
+            client.says(WARNING)
+        for how in [], ["--forever"]:
+            assert "no leader" in left.ctl("watch", "--wait", "2s", *how, "/a", status=4).stderr
+        for client in clients:  # so the change comes between two of their attempts
+            client.send_signal(signal.SIGSTOP)
+        g.start(*g.all[:2])
+        left.insist("/a", "new")
+        assert json.loads(new.read())["node"]["value"] == "new"
+        for s in staying:
+            assert b'"value":"new"' in read_to(s, b"\r\n0\r\n\r\n")
+        for client in clients:
+            client.send_signal(signal.SIGCONT)
+            client.says("new\n")
+            assert client.text().count(WARNING) == 1 and "old" not in client.text(), client.text()
+        assert clients[0].ended() == 0
+
+
+def test_a_member_that_has_not_caught_up_holds_a_classic_watch():
+    with Cluster(3) as g:
+        g.start()
+        alone = g.all[2]
+        alone.insist("/a", "old")
+        for m in g.all:
+            m.kill()
+        g.launch(alone)
+        alone.logs("leader.missed")
+        assert alone.ask("GET", "/v2/keys/a?wait=true&timeout=9").json["index"] == 0
+        assert WARNING not in alone.ctl("watch", "/a", status=4).stderr
+        callers = [open_watch(alone, "/a", "wait=true", headers="Accept: */*\r\n") for _ in range(21)]
+
+        def connections():
+            return int(re.search(r"^copse_http_connections (.*)", alone.ask("GET", "/metrics").text, re.M)[1])
+        wait_for(lambda: connections() > len(callers), "the requests are not held")
+        with callers.pop() as held:
+            for s in callers:
+                s.close()
+            wait_for(lambda: connections() == 2, "callers that gave up leave their connections behind")
+            g.start(*g.all[:2])
+            assert read_to(held, b"\r\n\r\n").startswith(b"HTTP/1.1 200")
+            alone.insist("/a", "new")
+            assert b'"node":{"key":"/a","value":"new"' in read_to(held, b"\r\n0\r\n\r\n")
+
+
+def test_a_stop_and_a_lost_permission_break_a_classic_watch_off():
+    with Member() as m:
+        m.enable_accounts(ann=(["/a"], []))
+        for user, end in (("ann:annpw", lambda: m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "another"})),
+                          (m.user, m.stop)):
+            responses = [m.stream("/v2/keys/a?wait=true" + more, basic(user)) for more in ("", "&stream=true", "&timeout=3600")]
+            end()
+            assert [(r.status, is_broken_off(r)) for r in responses] == [(200, True), (200, True), (200, False)], user
 
 
 if __name__ == "__main__":

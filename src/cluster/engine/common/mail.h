@@ -54,11 +54,13 @@ struct watch {
  * committed anywhere when it began. Owned by the caller, by the engine until done(). */
 struct quorum_read {
     struct mail mail;
-    void *owner;        /* the caller's own */
-    bool is_catch_up;   /* the caller's own */
-    bool any_state;     /* min_index is all it asks for: it need not be linearizable */
-    uint64_t min_index; /* the store's index that it waits for, too; 0: any */
-    bool has_timeout;   /* else the time limit of a write */
+    void *owner;            /* the caller's own */
+    bool is_catch_up;       /* the caller's own */
+    uint64_t refusal_index; /* the caller's own: the index that an error names */
+    bool outlasts_outage;   /* the lack of a leader does not end it before its time limit */
+    bool any_state;         /* min_index is all it asks for: it need not be linearizable */
+    uint64_t min_index;     /* the store's index that it waits for, too; 0: any */
+    bool has_timeout;       /* else the time limit of a write */
     uint32_t timeout_s;
     atomic_bool abandoned; /* any thread: nobody waits for it any more. It is given back soon */
     uint64_t deadline_ns;  /* monotonic; set by engine_read */

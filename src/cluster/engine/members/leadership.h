@@ -26,15 +26,23 @@ struct leadership {
     uint64_t stuck_ms;  /* … since when; 0: it is not behind */
     uint64_t retry_ms;  /* stopping: not before this is leadership offered again, … */
     uint64_t rest_ms;   /* … nor before this because of the disk */
-    uint64_t lost_ms;   /* since when there is no leader; 0: there is one */
+    uint64_t lost_ms;   /* since when there is no leader, or since OUTAGE_LONG; 0: there is one */
     bool leaderless;    /* there has been none for longer than leaderless_timeout_ms() */
+};
+
+/* An outage is a time without a leader, once it is so long that what this member knows may be old.
+ */
+enum outage {
+    OUTAGE_NONE,
+    OUTAGE_BEGINS, /* in this turn */
+    OUTAGE_GOES_ON,
+    OUTAGE_LONG, /* for one turn, after each LIMIT_WATCH_LEADERLESS_S without a leader */
 };
 
 /* From consensus: LEADER leads; 0: nobody. */
 void leadership_follow(struct leadership *l, uint64_t leader);
-/* Hands over where that is due. APPENDED: the newest record of the log. False while there has been
- * no leader for so long that what this member knows may be old. */
-bool leadership_turn(struct leadership *l, uint64_t appended);
+/* Hands over where that is due. APPENDED: the newest record of the log. */
+enum outage leadership_turn(struct leadership *l, uint64_t appended);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: not by time. */
 uint64_t leadership_deadline_ms(const struct leadership *l);
 

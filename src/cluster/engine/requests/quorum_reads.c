@@ -303,17 +303,22 @@ void quorum_reads_turn(struct quorum_reads *q)
         ask_leader(q);
 }
 
-static void fail_overdue(struct quorum_reads *q, struct mail_queue *from)
+/* Fails the reads that cannot wait any longer, and plans the next look at the others. */
+static void fail_overdue(struct quorum_reads *q, bool is_outage, const char *cause)
 {
-    struct mail_queue all = mail_queue_take_all(from);
-    struct quorum_read *r;
-    while ((r = queue_take(&all)) != NULL) {
-        if (r->deadline_ns <= q->env->now_ns || atomic_load(&r->abandoned)) {
-            give_back(r, V2_RAFT_INTERNAL, CAUSE_TIMEOUT);
-            continue;
+    struct mail_queue *queues[] = {&q->ready, &q->asked, &q->fresh, &q->behind};
+    q->look_ns = UINT64_MAX;
+    for (size_t i = 0; i < CP_COUNT(queues); i++) {
+        struct mail_queue all = mail_queue_take_all(queues[i]);
+        for (struct quorum_read *r; (r = queue_take(&all)) != NULL;) {
+            if ((is_outage && !r->outlasts_outage) || r->deadline_ns <= q->env->now_ns ||
+                atomic_load(&r->abandoned)) {
+                give_back(r, V2_RAFT_INTERNAL, cause);
+                continue;
+            }
+            plan_look(q, r);
+            mail_queue_add(queues[i], &r->mail);
         }
-        plan_look(q, r);
-        mail_queue_add(from, &r->mail);
     }
 }
 
@@ -345,13 +350,13 @@ void quorum_reads_finish(struct quorum_reads *q, uint64_t applied_index, uint64_
         give_back(r, V2_OK, NULL);
     }
     finish_behind(q, store_index);
-    if (q->env->now_ns < q->look_ns)
-        return;
-    q->look_ns = UINT64_MAX;
-    fail_overdue(q, &q->ready);
-    fail_overdue(q, &q->asked);
-    fail_overdue(q, &q->fresh);
-    fail_overdue(q, &q->behind);
+    if (q->env->now_ns >= q->look_ns)
+        fail_overdue(q, false, CAUSE_TIMEOUT);
+}
+
+void quorum_reads_fail_for_outage(struct quorum_reads *q, const char *cause)
+{
+    fail_overdue(q, true, cause);
 }
 
 void quorum_reads_fail(struct quorum_reads *q, const char *cause)

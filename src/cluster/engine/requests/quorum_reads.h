@@ -55,5 +55,7 @@ void quorum_reads_turn(struct quorum_reads *q);
 void quorum_reads_finish(struct quorum_reads *q, uint64_t applied_index, uint64_t store_index);
 /* Gives all back with an error. */
 void quorum_reads_fail(struct quorum_reads *q, const char *cause);
+/* There has been no leader for long: fails all but those that outlast an outage. */
+void quorum_reads_fail_for_outage(struct quorum_reads *q, const char *cause);
 /* When there is something to do by time, monotonic ms; UINT64_MAX: never. */
 uint64_t quorum_reads_deadline_ms(const struct quorum_reads *q);

@@ -14,7 +14,7 @@ static void open_watch(struct hub *hub, const struct watch_begin *now, struct wa
     w->oldest = hub_oldest(hub);
     w->past = hub_newest_past(hub);
     w->code = V2_OK;
-    if (now->leaderless)
+    if (now->loading || (now->leaderless && !w->subscription.outlasts_outage))
         w->code = V2_RAFT_INTERNAL;
     else if (w->subscription.after + 1 < w->oldest)
         w->code = V2_EVENT_INDEX_CLEARED;
@@ -56,6 +56,11 @@ static void end_leaderless(struct subscription *s)
 void watches_end(struct hub *hub)
 {
     hub_end(hub, UINT64_MAX, end_leaderless);
+}
+
+void watches_end_for_outage(struct hub *hub)
+{
+    hub_end_for_outage(hub, end_leaderless);
 }
 
 void watches_lose(struct subscription *s)

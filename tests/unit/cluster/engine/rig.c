@@ -117,8 +117,8 @@ static void on_closed(struct watch *watch)
     note(&CP_CONTAINER_OF(watch, struct rig_watch, watch)->closed);
 }
 
-void rig_watch(struct rig_watch *w, struct engine *engine, const char *path, uint64_t since,
-               bool recursive)
+static void begin_watch(struct rig_watch *w, struct engine *engine, const char *path,
+                        uint64_t since, bool recursive, bool outlasts_outage)
 {
     *w = (struct rig_watch){.engine = engine};
     w->watcher = (struct watcher){.path = span_of(path), .recursive = recursive};
@@ -126,6 +126,7 @@ void rig_watch(struct rig_watch *w, struct engine *engine, const char *path, uin
                                                .n_watchers = 1,
                                                .after = since > 0 ? since - 1 : WATCH_FROM_NOW,
                                                .stream = true,
+                                               .outlasts_outage = outlasts_outage,
                                                .push = on_push},
                               .opened = on_opened,
                               .ended = on_ended,
@@ -133,6 +134,17 @@ void rig_watch(struct rig_watch *w, struct engine *engine, const char *path, uin
     ck_assert(engine_watch(engine, &w->watch));
     engine_ring(engine);
     wait_for(&w->opened);
+}
+
+void rig_watch(struct rig_watch *w, struct engine *engine, const char *path, uint64_t since,
+               bool recursive)
+{
+    begin_watch(w, engine, path, since, recursive, false);
+}
+
+void rig_watch_through_outages(struct rig_watch *w, struct engine *engine)
+{
+    begin_watch(w, engine, "/", 0, true, true);
 }
 
 bool rig_watch_until(struct rig_watch *w, unsigned count, uint64_t index)

@@ -30,6 +30,8 @@ struct rig_watch {
 /* Watches from index `since`, or from now if that is 0. Returns when the engine has responded. */
 void rig_watch(struct rig_watch *w, struct engine *engine, const char *path, uint64_t since,
                bool recursive);
+/* The same for all new changes, with a watch that outlasts outages. */
+void rig_watch_through_outages(struct rig_watch *w, struct engine *engine);
 /* Waits for `count` events, the last with at least `index`. Returns false if the watch has ended.
  */
 bool rig_watch_until(struct rig_watch *w, unsigned count, uint64_t index);

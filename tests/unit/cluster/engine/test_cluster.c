@@ -341,6 +341,33 @@ TEST(watch_without_a_leader_is_ended)
     rig_unwatch(&t);
 }
 
+/* A member that is cut off must let its clients go at last, also those who came after that. */
+TEST(watch_outlasts_an_outage_for_five_minutes)
+{
+    static struct rig_watch t;
+    unsigned leader = trio_leader(), away = (leader + 1) % 3;
+    trio_put_well(leader, "/a", "1");
+    trio_await(away, "/a", "1");
+    rig_watch_through_outages(&t, trio.m[away].engine);
+    trio_cut(away, true);
+    while (engine_has_leader(trio.m[away].engine))
+        trio_pause();
+    for (unsigned round = 0; round < 2; round++) {
+        trio.skipped_ns += 10 * NS_PER_S;
+        ck_assert_int_eq(trio_read(away), V2_RAFT_INTERNAL);
+        ck_assert_int_eq(t.watch.code, V2_OK);
+        ck_assert(!t.ended);
+        trio.skipped_ns += LIMIT_WATCH_LEADERLESS_S * NS_PER_S;
+        ck_assert(!rig_watch_until(&t, 1, UINT64_MAX));
+        rig_unwatch(&t);
+        rig_watch_through_outages(&t, trio.m[away].engine);
+    }
+    trio_cut(away, false);
+    trio_put_well(away, "/b", "1");
+    ck_assert(rig_watch_until(&t, 1, 0));
+    rig_unwatch(&t);
+}
+
 /* ---- one whose disk stands still ---- */
 
 #define LARGE_BYTES ((size_t)8 << 20)

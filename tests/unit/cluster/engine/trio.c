@@ -14,6 +14,31 @@
 
 struct trio trio;
 
+static uint64_t skipping_mono_ns(void *ctx CP_UNUSED)
+{
+    return clock_mono_ns(&clock_system) + (uint64_t)atomic_load(&trio.skipped_ns);
+}
+
+static int64_t skipping_wall_ns(void *ctx CP_UNUSED)
+{
+    return clock_wall_ns(&clock_system) + atomic_load(&trio.skipped_ns);
+}
+
+static uint64_t skipping_boot_ns(void *ctx CP_UNUSED)
+{
+    return clock_boot_ns(&clock_system) + (uint64_t)atomic_load(&trio.skipped_ns);
+}
+
+static uint64_t system_boot_id(void *ctx CP_UNUSED)
+{
+    return clock_boot_id(&clock_system);
+}
+
+static const struct clock skipping_clock = {.mono_ns = skipping_mono_ns,
+                                            .wall_ns = skipping_wall_ns,
+                                            .boot_ns = skipping_boot_ns,
+                                            .boot_id = system_boot_id};
+
 static struct founder founders[TRIO_MAX];
 static uint64_t cluster_id;
 
@@ -69,7 +94,7 @@ void trio_start(unsigned i)
         .forget_entries = trio.forget_entries,
         .segment_bytes = 65536,
         .history_events = trio.history_events > 0 ? trio.history_events : 1000,
-        .clock = &clock_system,
+        .clock = &skipping_clock,
         .io = trio.io != NULL ? trio.io : &diskio_system,
         .removed = on_removed,
         .ctx = m};

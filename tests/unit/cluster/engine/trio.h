@@ -45,6 +45,7 @@ struct trio {
     bool untold;             /* members that start are not told of the others */
     bool force_new;          /* a member that starts goes on alone */
     const struct diskio *io; /* set before trio_setup; NULL: the system's */
+    _Atomic int64_t skipped_ns; /* how far the clocks of the members are ahead of the system's */
     struct trio_member m[TRIO_MAX];
 };
 

@@ -1,0 +1,13 @@
+#include "server/clients/user_agent.h"
+
+bool user_agent_is_copse(const struct httpd_head *head)
+{
+    return httpd_find_header(head, "User-Agent").ptr == NULL &&
+           httpd_find_header(head, "Accept").ptr == NULL &&
+           httpd_find_header(head, "Accept-Encoding").ptr == NULL;
+}
+
+bool user_agent_takes_events(const struct httpd_head *head)
+{
+    return span_contains(httpd_find_header(head, "Accept"), SPAN("text/event-stream"));
+}
