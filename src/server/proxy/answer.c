@@ -30,9 +30,19 @@ static void send_head(struct answer *a)
         }
     }
     buf_fini(&a->call->head);
-    a->begun = true;
+    a->stage = ANSWER_BEGUN;
+    /* An EventSource gets its error with status 200, but then as a whole body instead of a stream.
+     */
+    a->is_outage =
+        r.status == 500 || r.status == 503 ||
+        (r.status == 200 && a->request->is_event_source && length != HTTPD_LENGTH_UNKNOWN);
     a->in_lines = a->request->is_watch && length == HTTPD_LENGTH_UNKNOWN;
     httpd_stream(a->conn, &r, length);
+}
+
+static bool closes_connection(const struct call *call)
+{
+    return span_eq_nocase(response_head_find(&call->head, "Connection"), "close");
 }
 
 static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
@@ -44,16 +54,18 @@ static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
     a->head_bytes += line.len;
     if (a->head_bytes > LIMIT_HEAD_BYTES_MAX || !response_head_add(&a->call->head, line))
         return 0;
-    if (!is_last || a->begun || call_status(a->call) == 0)
+    if (!is_last || a->stage == ANSWER_BEGUN || call_status(a->call) == 0)
         return line.len;
 
     const struct proxy *proxy = a->conn->worker->ctx;
 
-    a->is_foreign = !member_list_accepts(proxy->members, a->call);
-    if (a->is_foreign)
-        return 0;
-    send_head(a);
-    return line.len;
+    if (!member_list_accepts(proxy->members, a->call))
+        a->stage = ANSWER_FOREIGN;
+    else if (a->may_go_elsewhere && call_status(a->call) >= 500 && closes_connection(a->call))
+        a->stage = ANSWER_DECLINED;
+    else
+        send_head(a);
+    return a->stage == ANSWER_BEGUN ? line.len : 0;
 }
 
 static void wake(struct answer *a)
@@ -153,7 +165,10 @@ enum httpd_next answer_next(struct answer *a, struct httpd_bytes *piece)
     a->starved = !a->ended;
     if (a->starved)
         return HTTPD_WAIT;
-    /* A watch whose member has gone ends as if its time were over, and the client asks again. But
-     * half an event, or a part of anything else, must not look whole. */
-    return a->whole || (a->in_lines && !a->within_line) ? HTTPD_END : HTTPD_ABORT;
+    /* A watch whose member has gone ends as if its time were over, and the client asks again,
+     * unless that client would take the end for a change. Half an event, or a part of anything
+     * else, must not look whole. */
+    bool may_end_early = a->in_lines && !a->within_line && !a->request->outlasts_outage;
+
+    return a->whole || may_end_early ? HTTPD_END : HTTPD_ABORT;
 }

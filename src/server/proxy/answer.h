@@ -3,14 +3,23 @@
 
 #include "server/proxy/request_head.h"
 
+/* What the head of the response means. */
+enum answer_stage {
+    ANSWER_AWAITED,
+    ANSWER_BEGUN,    /* the client gets the member's head */
+    ANSWER_FOREIGN,  /* it is from another cluster, so the call ends there */
+    ANSWER_DECLINED, /* the member stops or is full; the call ends, and the read goes elsewhere */
+};
+
 struct answer {
     struct httpd_conn *conn;
     struct call *call;
     const struct request_head *request;
+    bool may_go_elsewhere; /* set by the owner: it is a read, and there is another member to ask */
 
     size_t head_bytes;
-    bool begun;      /* the client gets the member's head */
-    bool is_foreign; /* the head is from another cluster, so the call ends there */
+    enum answer_stage stage;
+    bool is_outage;  /* the head says that this member cannot serve just now */
     bool in_lines;   /* the body has the events of a watch */
     struct buf body; /* not sent yet from SENT on */
     size_t sent;

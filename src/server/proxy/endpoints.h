@@ -35,7 +35,7 @@ void endpoints_unref(struct endpoints *s);
 bool endpoints_are(const struct endpoints *s, const struct span *urls, unsigned n);
 /* Returns the next endpoint that is not left out, or NULL. */
 struct endpoint *endpoints_next(struct endpoints *s, struct endpoints_walk *walk, uint64_t now_s);
-/* Makes new walks end with E. It is for an endpoint whose failure made a request wait. */
+/* Makes new walks end with E. It is for an endpoint whose failure made a request wait or fail. */
 void endpoints_put_last(struct endpoints *s, const struct endpoint *e);
 /* {"endpoints":["URL",…]} of those that are not left out, and a newline. */
 void endpoints_json(struct endpoints *s, uint64_t now_s, struct buf *out);

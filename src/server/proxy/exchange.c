@@ -79,6 +79,11 @@ static void call_endpoint(struct exchange *x)
     member_list_name_cluster(p->members, &x->call);
     answer_init(&x->answer, &x->conn, &x->call, &x->head);
 
+    struct endpoints_walk rest = x->walk;
+
+    x->answer.may_go_elsewhere =
+        x->head.is_read && endpoints_next(x->endpoints, &rest, x->called_s) != NULL;
+
     bool is_last_chance = x->was_repeated && x->walk.passed == x->endpoints->n;
 
     calls_begin(p->calls, &x->call, is_last_chance ? CALL_SILENCE_MS : CALLS_CONNECT_MS,
@@ -113,11 +118,19 @@ static void on_call_end(struct call *call)
 {
     struct exchange *x = CP_CONTAINER_OF(call, struct exchange, call);
 
-    if (x->answer.begun) {
+    if (x->answer.stage == ANSWER_BEGUN) {
+        /* That member may be cut off from the others. */
+        if (x->answer.is_outage || (x->head.is_watch && call->result != CURLE_OK))
+            endpoints_put_last(x->endpoints, x->endpoint);
         answer_end(&x->answer, call->result == CURLE_OK);
         return;
     }
-    if (x->answer.is_foreign) {
+    if (x->answer.stage == ANSWER_DECLINED) {
+        endpoints_put_last(x->endpoints, x->endpoint);
+        fail_over(x, false);
+        return;
+    }
+    if (x->answer.stage == ANSWER_FOREIGN) {
         x->endpoint->back_s = x->conn.worker->now_s + ENDPOINT_LEFT_OUT_S;
         endpoints_put_last(x->endpoints, x->endpoint);
         fail_over(x, call_status(call) != 503); /* etcd and copse 1.2.0 do not refuse it */
@@ -194,8 +207,10 @@ static void leave(struct exchange *x)
     if (!is_calling(x))
         return;
     call_fini(&x->call);
-    if (x->answer.begun)
+    if (x->answer.stage == ANSWER_BEGUN)
         answer_end(&x->answer, false);
+    else if (x->conn.worker->draining)
+        page_message(x, 503, "httpproxy: the proxy stops");
     else
         httpd_close(&x->conn);
 }
@@ -223,7 +238,7 @@ void exchange_on_second(struct httpd_conn *c)
 
     bool is_frozen = x->endpoint->freezes != x->freezes_before;
 
-    if (has_left(x) || (is_frozen && x->answer.begun))
+    if (has_left(x) || (is_frozen && x->answer.stage == ANSWER_BEGUN))
         leave(x);
     else if (is_frozen)
         fail_over(x, true);

@@ -2,6 +2,8 @@
 
 #include "base/json/jsonw.h"
 #include "base/metric.h"
+#include "base/proto/url.h"
+#include "server/clients/host.h"
 #include "server/proxy/proxy_priv.h"
 
 #include <stdarg.h>
@@ -84,22 +86,36 @@ static bool came_for_metrics(const struct exchange *x, const struct proxy *p)
            addresses_lead_to(&p->metrics, (const struct sockaddr *)&at);
 }
 
+static void refuse_host(struct exchange *x)
+{
+    struct buf b = {0};
+
+    host_refusal(&b, host_name(buf_as_span(&x->head.host)));
+    respond(x, 421, ERROR_TEXT, httpd_bytes_of(&b));
+}
+
 bool page_own(struct exchange *x)
 {
     struct proxy *p = x->conn.worker->ctx;
     const struct request_head *h = &x->head;
-    bool reads = h->is_read && request_head_has_method(h, "GET");
     bool metrics = request_head_has_path(h, "/metrics"), livez = request_head_has_path(h, "/livez");
+    bool is_check =
+        livez || request_head_has_path(h, "/health") || request_head_has_path(h, "/readyz");
+    bool reads = h->is_read && (is_check || request_head_has_method(h, "GET")); /* or HEAD */
+    bool is_for_metrics = came_for_metrics(x, p);
 
-    if (came_for_metrics(x, p) && !metrics && !livez && !request_head_has_path(h, "/health") &&
-        !request_head_has_path(h, "/readyz"))
+    if (is_for_metrics && !metrics && !is_check)
         respond(x, 404, ERROR_TEXT, fixed("404 page not found\n"));
+    else if (!is_for_metrics && host_is_refused(p->conf.host_names, &x->conn, buf_as_span(&h->host),
+                                                url_without_authority(buf_as_span(&h->target))))
+        refuse_host(x);
     else if (p->conf.readonly && !reads)
         respond(x, 501, "", fixed(""));
     else if (!metrics && !livez && !request_head_has_path(h, "/v2/config/local/proxy"))
         return false;
     else if (!reads)
-        respond(x, 405, "Allow: GET\r\n" ERROR_TEXT, fixed("Method Not Allowed\n"));
+        respond(x, 405, livez ? "Allow: GET,HEAD\r\n" ERROR_TEXT : "Allow: GET\r\n" ERROR_TEXT,
+                fixed("Method Not Allowed\n"));
     else if (livez)
         respond(x, 200, TEXT, fixed("ok\n"));
     else if (metrics)

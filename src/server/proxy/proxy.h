@@ -23,6 +23,7 @@ struct proxy_conf {
     const struct span *peer_urls; /* of members; needed until proxy_start returns */
     unsigned n_peer_urls;
     bool readonly;
+    const char *host_names;                 /* as in server/clients/host.h */
     struct peer_trust to_peers, to_clients; /* for calls to peer URLs, and to client URLs */
     const int *listen_fds;
     const bool *listen_kept; /* as in httpd.h */

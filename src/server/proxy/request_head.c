@@ -1,6 +1,9 @@
 #include "server/proxy/request_head.h"
 
+#include "api/keys/keys_parse.h"
 #include "base/proto/url.h"
+#include "server/clients/host.h"
+#include "server/clients/user_agent.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -81,13 +84,18 @@ static void copy_headers(struct buf *lines, const struct httpd_head *head,
     buf_fini(&clients);
 }
 
-static bool waits_for_key(struct span query)
+/* Asks the parser of the members whether this GET is a classic watch, and of which kind. */
+static void note_classic_watch(struct request_head *h, const struct httpd_head *head,
+                               struct span query)
 {
-    for (struct url_pair pair; url_next_pair(&query, &pair);) {
-        if (span_eq(pair.name, SPAN("wait")) && span_eq(pair.value, SPAN("true")))
-            return true;
-    }
-    return false;
+    const struct api_request request = {.method = V2_M_GET,
+                                        .is_own_client = user_agent_is_copse(head)};
+    struct keys_request keys;
+
+    h->event_a_chunk =
+        keys_parse(&request, SPAN(""), query, &keys) == V2_OK && keys.kind == KEYS_WATCH;
+    h->outlasts_outage = keys.outlasts_outage;
+    keys_request_fini(&keys);
 }
 
 void request_head_copy(struct request_head *h, const struct httpd_head *head,
@@ -97,22 +105,24 @@ void request_head_copy(struct request_head *h, const struct httpd_head *head,
 
     buf_span(&h->method, head->method);
     buf_span(&h->target, head->target);
+    buf_span(&h->host, host_of_request(head));
     copy_headers(&h->headers, head, client);
     /* Decoded as by a member, so that no other spelling hides a write. It refuses bad escapes. */
     (void)url_unescape(&h->path, span_cut(&query, '?'), URL_PATH, &bad);
     h->is_read = (request_head_has_method(h, "GET") || request_head_has_method(h, "HEAD")) &&
                  !request_head_has_path(h, "/new");
-    h->event_a_chunk = h->is_read && waits_for_key(query);
+    if (request_head_has_method(h, "GET") && span_starts(buf_as_span(&h->path), SPAN("/v2/keys")))
+        note_classic_watch(h, head, query);
     h->is_watch = h->event_a_chunk || request_head_has_path(h, "/v2/watch");
     h->is_event_source =
-        h->is_read && request_head_has_path(h, "/v2/watch") &&
-        span_contains(httpd_find_header(head, "Accept"), SPAN("text/event-stream"));
+        h->is_read && request_head_has_path(h, "/v2/watch") && user_agent_takes_events(head);
 }
 
 void request_head_fini(struct request_head *h)
 {
     buf_fini(&h->method);
     buf_fini(&h->target);
+    buf_fini(&h->host);
     buf_fini(&h->path);
     buf_fini(&h->headers);
 }

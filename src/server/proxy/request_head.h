@@ -5,11 +5,12 @@
 #include "net/httpd/httpd.h"
 
 struct request_head {
-    struct buf method, target;
+    struct buf method, target, host;
     struct buf path;    /* decoded */
     struct buf headers; /* lines for libcurl */
     bool is_read;       /* it may be sent twice */
     bool is_watch, is_event_source;
+    bool outlasts_outage; /* as in watch_spec: it must not end as a success without an event */
     bool event_a_chunk; /* some clients of /v2/keys take a chunk for a document */
 };
 

@@ -47,7 +47,6 @@ static void warn_of_options(const struct options *o)
         const char *flag;
         bool given;
     } without_effect[] = {{"cors", o->cors[0] != '\0'},
-                          {"host-whitelist", strcmp(o->host_whitelist, "*") != 0},
                           {"access-log", o->access_log[0] != '\0'},
                           {"audit-log", o->audit_log[0] != '\0'}};
     for (size_t i = 0; i < CP_COUNT(without_effect); i++)
@@ -76,6 +75,7 @@ int proxy_start_from(struct proxy **out, const struct options *o, const struct a
                               .peer_urls = urls,
                               .n_peer_urls = split(peer_urls, urls),
                               .readonly = strcmp(o->proxy, "readonly") == 0,
+                              .host_names = o->host_whitelist,
                               .to_peers = secure->trust,
                               .to_clients = trust_of_clients(o, secure),
                               .listen_fds = sockets->clients.fds,

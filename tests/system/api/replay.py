@@ -8,6 +8,7 @@
      --quick                     only cases in which no time must pass
      --few                       of those, only cases that repeat no request for long: they are about the history of events
      --etcd                      the steps marked "deviates" instead of those marked "ours"
+     --booleans TRUE,FALSE       how requests spell true and false, such as 1,0; only cases in which that matters
      --jobs N                    servers side by side (default 4)
      --verbose                   name every case with its time
 
@@ -56,6 +57,7 @@ LATE_S = 0.4  # for all requests of a case: with more, keys that live for a seco
 FEW = 100  # requests of a step, for --few
 TRIES = 10  # of a case that was late
 EXPIRATION = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?Z")
+BOOLEAN = re.compile(r"((?:^|[?&])(?:wait|stream|recursive|sorted|dir|quorum|prevExist|refresh|noValueOnSuccess)=)(true|false)(?=&|$)")
 ROOT = {"Authorization": "Basic " + base64.b64encode(b"root:rootpw").decode()}
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 
@@ -323,6 +325,13 @@ def fades(case):
     return any("ttl=" in step.get("path", "") + json.dumps(step.get("body", "")) for step in case["steps"])
 
 
+def respelled(case, words):
+    """The case with the two WORDS for true and false in its queries and forms."""
+    spelling = dict(zip(("true", "false"), words.split(",")))
+    return dict(case, steps=[{name: BOOLEAN.sub(lambda m: m[1] + spelling[m[2]], value) if name in ("path", "body") else value
+                              for name, value in step.items()} for step in case["steps"]])
+
+
 def work(url, cases, lock, results, args):
     while True:
         with lock:
@@ -365,6 +374,7 @@ def main():
     parser.add_argument("--quick", action="store_true")
     parser.add_argument("--few", action="store_true")
     parser.add_argument("--etcd", action="store_true")
+    parser.add_argument("--booleans")
     parser.add_argument("--jobs", type=int, default=4)
     parser.add_argument("--verbose", action="store_true")
     parser.add_argument("corpus", nargs="*", default=[os.path.join(os.path.dirname(os.path.abspath(__file__)), name)
@@ -378,6 +388,8 @@ def main():
     for corpus in args.corpus:
         with open(corpus) as f:
             cases += [case for case in map(json.loads, f) if any(text in case["name"] for text in args.case or [""])]
+    if args.booleans:
+        cases = [new for case in cases if (new := respelled(case, args.booleans)) != case]
     quick = [c for c in cases if not any("sleep" in s or "pending" in s for s in c["steps"])]
     few = [c for c in quick if all(s.get("repeat", 1) <= FEW for s in c["steps"])]
     cases = few if args.few else quick if args.quick else cases

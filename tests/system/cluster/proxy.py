@@ -7,6 +7,7 @@
 What needs a real etcd is skipped without one.
 """
 import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -214,6 +215,37 @@ def test_a_frozen_member_is_given_up():
         p.insist("/b", "1")
 
 
+@contextlib.contextmanager
+def two_fakes(first_response):
+    """A proxy of two members. The one that it asks first sends FIRST_RESPONSE, and the other one "ok"."""
+    def respond(fake, connection):
+        connection.sendall(first_response if fake.url == first else b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok")
+    with Cluster(0) as g, FakeMember(lambda c, _: respond(a, c)) as a, FakeMember(lambda c, _: respond(b, c)) as b:
+        a.urls = [a.url, b.url]
+        p = proxy_of(g, "--initial-cluster", "m=" + a.url)
+        first = order_of(p)[0]
+        yield p
+
+
+def test_a_member_that_cannot_serve_is_asked_last():
+    """The client learns of the failure, and its next request goes to another member."""
+    whole = b"HTTP/1.1 %d X\r\nContent-Length: 2\r\n\r\nno"
+    for response, status, method, path in ((whole % 500, 500, "PUT", "/v2/keys/a"), (whole % 503, 503, "GET", "/health"),
+                                           (whole % 200, 200, "GET", "/v2/watch?tree=/"), (CHUNKED, 0, "GET", "/v2/keys/a?wait=true")):
+        with two_fakes(response) as p:
+            assert p.try_ask(method, path, headers={"Accept": "text/event-stream"}).status == status, response
+            assert p.ask("GET", "/v2/keys/a") == (200, b"ok"), response
+
+
+def test_only_a_read_is_repeated_when_its_member_stops():
+    stops = b"HTTP/1.1 503 Service Unavailable\r\nConnection: close\r\nContent-Length: 2\r\n\r\nno"
+    for method, expected in ("GET", (200, b"ok")), ("PUT", (503, b"no")):
+        with two_fakes(stops) as p:
+            assert p.ask(method, "/v2/keys/a") == expected
+    with fronted(lambda connection, _: connection.sendall(stops)) as (p, _):
+        assert p.ask("GET", "/v2/keys/a") == (503, b"no")
+
+
 def test_a_slow_member_is_waited_for():
     """It responds to a write only after it was asked for its version twice. Any response to that question will do."""
     probes = threading.Semaphore(0)
@@ -411,6 +443,29 @@ def test_half_a_response_does_not_look_whole():
             assert p.try_ask("GET", path).status == 0, response
 
 
+def test_every_spelling_of_wait_is_a_watch():
+    """Then each event is a chunk of its own."""
+    with fronted(lambda connection, _: connection.sendall(CHUNKED + chunk(b"1\n2\n") + chunk(b""))) as (p, _):
+        for query in "wait=True", "wait=1", "wait=t", "w%61it=%54", "wait=false", "wait=0&wait=true", "wait=true&quorum=1":
+            with open_stream(p, "/v2/keys/a?" + query) as s:
+                is_split = chunk(b"1\n") + chunk(b"2\n") in read_to(s, b"\r\n0\r\n\r\n")
+            assert is_split == ("&" not in query and "false" not in query), query
+
+
+def test_a_stop_ends_watches_as_on_a_member():
+    def holds(connection, request):
+        if b"/held" not in request:
+            connection.sendall(CHUNKED)
+        connection.recv(1)
+    with fronted(holds) as (p, fake), open_stream(p, "/v2/keys/held?wait=true") as held:
+        broken_off, timed = (p.stream("/v2/keys/a?wait=true" + more) for more in ("", "&timeout=3600"))
+        wait_for(lambda: len(fake.got) == 3, "the member does not get all requests")
+        assert p.stop() == 0
+        assert timed.read() == b"" and read_to(held, b'stops"}').startswith(b"HTTP/1.1 503")
+        with contextlib.suppress(http.client.IncompleteRead):
+            raise AssertionError("a success with the body %r" % broken_off.read())
+
+
 def test_a_ready_event_for_a_client_that_sends_no_more():
     with Member() as m, Proxy(of=[m]) as p:
         got = raw(p, b"GET /v2/keys/a?wait=true&waitIndex=%d HTTP/1.1\r\nHost: x\r\n\r\n" % m.put("/a", "ready"))
@@ -586,6 +641,18 @@ def test_pages_of_its_own():
             assert "copse_proxy_endpoints 1\n" in ask(client + "/metrics").text
             assert ask(client + "/health") == (200, b'{"health":"true"}')
         assert ask(metrics + "/v2/keys/")[0] == 404
+        assert "\ncopse_http_connections_limit " in ask(metrics + "/metrics").text
+
+
+def test_host_names_and_health_checks_as_on_a_member():
+    with Member() as unchecked, Member("--host-whitelist", "127.0.0.1") as m, \
+            Proxy("--host-whitelist", "127.0.0.1", "--proxy", "readonly", of=[unchecked]) as p:
+        for method, target, host, status in (
+                ("GET", "/version", "other.example:1", 421), ("GET", "/metrics", "other.example", 421), ("GET", "/version", "127.0.0.1:1", 200),
+                ("GET", "http://other.example/version", "127.0.0.1", 421), ("GET", "http://127.0.0.1/version", "other.example", 200),
+                ("GET", "/livez", "other.example", 200), ("HEAD", "/livez", "other.example", 200), ("HEAD", "/health", "127.0.0.1", 200)):
+            of_member, of_proxy = (server.ask(method, target, headers={"Host": host}) for server in (m, p))
+            assert of_member == of_proxy and of_proxy.status == status, (target, host, of_member, of_proxy)
 
 
 def over_tls(member):

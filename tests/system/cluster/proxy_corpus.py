@@ -22,6 +22,15 @@ def test_in_front_of_a_member():
         replay(p.url)
 
 
+def test_with_each_spelling_of_a_boolean():
+    with Cluster(1) as g:
+        g.all[0].name = "default"
+        g.start()
+        p = proxy_of(g)
+        for words in "True,False", "TRUE,FALSE", "t,f", "T,F", "1,0":
+            replay(p.url, "--few", "--booleans", words)
+
+
 def test_in_front_of_etcd():
     if not Etcd.program:
         raise Skipped("no etcd")
