@@ -1,6 +1,7 @@
 /* import: writes the lines of an input to a server, as far as it does not have them. */
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/proto/v2.h"
 #include "cli/copy/commands.h"
 #include "cli/copy/import_send.h"
@@ -13,6 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
+
+#define POST_NAME_DIGITS 20
 
 static enum exit_status refuse(struct buf *why)
 {
@@ -51,8 +54,9 @@ static enum exit_status read_input(struct tree_input *in, const struct opts *o)
     return rc == 0 ? EXIT_FINE : refuse(&why);
 }
 
-/* Compares with what the server has in DIR. */
-static enum exit_status compare(struct session *s, struct import_plan *p, struct span dir)
+/* Compares with what the server has in DIR. Sets `index` to the server's, if it tells it. */
+static enum exit_status compare(struct session *s, struct import_plan *p, struct span dir,
+                                uint64_t *index)
 {
     struct http_reply reply = {0}, raw = {0};
     struct fail f = {0};
@@ -75,6 +79,8 @@ static enum exit_status compare(struct session *s, struct import_plan *p, struct
     } else if (f.code != V2_KEY_NOT_FOUND) {
         status = session_fail(&f, EXIT_SERVER);
     }
+    if (!num_u64(buf_as_span(&reply.etcd_index), index))
+        *index = 0;
     listing_fini(&nodes);
     http_reply_fini(&raw);
     http_reply_fini(&reply);
@@ -82,20 +88,45 @@ static enum exit_status compare(struct session *s, struct import_plan *p, struct
     return status;
 }
 
-static enum exit_status make_plan(struct session *s, struct import_plan *p)
+static enum exit_status make_plan(struct session *s, struct import_plan *p, uint64_t *index)
 {
     struct span *dirs = NULL;
     size_t count = import_plan_listings(p, &dirs);
     enum exit_status status = EXIT_FINE;
 
     for (size_t i = 0; i < count && status == EXIT_FINE; i++)
-        status = compare(s, p, dirs[i]);
+        status = compare(s, p, dirs[i], index);
     mem_free(dirs);
     import_plan_end(p);
     return status;
 }
 
-static enum exit_status send(struct session *s, struct import_plan *p)
+/* POST names a key after the server's index, so a name above `index` gets in the way of new ones. */
+static void warn_of_queue(const struct tree_input *in, uint64_t index)
+{
+    for (size_t i = 0; i < in->count; i++) {
+        struct span key = tree_entry_key(&in->entries[i]);
+        uint64_t number;
+
+        if (key.len <= POST_NAME_DIGITS || key.ptr[key.len - POST_NAME_DIGITS - 1] != '/' ||
+            !num_u64(span_from(key, key.len - POST_NAME_DIGITS), &number) || number <= index)
+            continue;
+
+        struct buf shown = {0};
+
+        preview_text(&shown, key);
+        fprintf(stderr,
+                "Warning: %s looks like a key from POST, and its number is above this server's "
+                "index. New keys of that queue will sort before it, and a POST can fail with error "
+                "105. Move queues with copse backup and copse restore, which keep the index\n",
+                buf_cstr(&shown));
+        buf_fini(&shown);
+        return;
+    }
+}
+
+/* `index` is the server's before the first write. */
+static enum exit_status send(struct session *s, struct import_plan *p, uint64_t index)
 {
     const struct tree_input *in = p->in;
     struct import_counts n;
@@ -112,6 +143,8 @@ static enum exit_status send(struct session *s, struct import_plan *p)
                (unsigned long long)n.written, (unsigned long long)n.refreshed,
                (unsigned long long)n.deleted, (unsigned long long)p->unchanged,
                (unsigned long long)(in->expired + n.expired));
+    if (rc == 0 && !session_is_etcdctl(s))
+        warn_of_queue(in, index + n.written + n.refreshed + n.deleted);
 
     enum exit_status status =
         rc == 0 ? EXIT_FINE : session_fail(&f, f.connection ? EXIT_CONNECTION : EXIT_SERVER);
@@ -135,17 +168,18 @@ enum exit_status import_run(struct session *s, const struct opts *o)
 {
     struct tree_input in = {0};
     struct import_plan plan;
+    uint64_t index = 0;
     enum exit_status status = read_input(&in, o);
 
     import_plan_begin(&plan, &in, opts_flag(o, "delete"));
     if (status == EXIT_FINE)
         status = fetch_tree_open(s);
     if (status == EXIT_FINE)
-        status = make_plan(s, &plan);
+        status = make_plan(s, &plan, &index);
     if (status == EXIT_FINE) {
         note_omitted(&in, &plan.notes);
         fprintf(stderr, "%s", buf_cstr(&plan.notes));
-        status = send(s, &plan);
+        status = send(s, &plan, index);
     }
     import_plan_fini(&plan);
     tree_input_fini(&in);

@@ -126,6 +126,15 @@ def test_hidden_keys_are_counted_or_carried():
             assert "left out" not in client(etcd, "export")[1]
 
 
+def test_queues_above_the_index_are_named():
+    with Member() as b:
+        def warning(number, name="%020d"):
+            return client(b, "import", text=json.dumps({"key": "/jobs/" + name % number, "value": "x"}) + "\n")[1]
+        assert warning(b.index() + 1) == "" and warning(1000, "%d") == "" and warning(1000, "a%020d") == ""
+        number = b.index() + 2
+        assert warning(number).startswith("Warning: /jobs/%020d looks like a key from POST" % number)
+
+
 def test_bytes_are_carried():
     """etcd cannot send them, and no server lists such names: those keys are named, and left alone."""
     for kind, _ in kinds()[:2]:
