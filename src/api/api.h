@@ -14,6 +14,7 @@ enum peer_refusal {
     REFUSAL_ITS_CERTIFICATE,
     REFUSAL_OUR_CERTIFICATE,
     REFUSAL_OTHER, /* it belongs to another cluster, for example */
+    REFUSAL_ETCD,  /* it does not know our protocol, and responds as etcd does */
     REFUSAL_TWIN,  /* two processes call with its id, and push each other out */
 };
 
@@ -38,6 +39,8 @@ struct api {
     bool (*not_called)(void *peers);
     /* Only REFUSAL_TWIN counts for a member that is up. NULL: there are no peers. Any thread. */
     enum peer_refusal (*refusal)(void *peers, uint64_t id);
+    /* The founding id with which member ID was last refused, or 0. May be NULL. Any thread. */
+    uint64_t (*refused_founding_id)(void *peers, uint64_t id);
     void *peers;
     const char *listen_peer_urls; /* for people; NULL: none */
     const struct span *peer_urls; /* advertised; none unless the settings name them */

@@ -77,6 +77,11 @@ static void check_state(const struct survey *s, const struct survey_member *m, s
         buf_lit(&p->remedy, "Stop the one that does not listen at ");
         roll_join_urls(&p->remedy, m->row->info.peer_urls, m->row->info.n_peer_urls, ",");
         buf_lit(&p->remedy, ". The other members log the addresses as peer.twin.");
+    } else if (m->refusal == REFUSAL_ETCD) {
+        p->kind = "refused";
+        buf_lit(&p->message, " still runs etcd, which cannot be in one cluster with copse");
+        buf_lit(&p->remedy, "Stop etcd there, and continue the move as in from-etcd.md. If it does "
+                            "not run etcd, its peer URL is the client URL of some server.");
     } else if (m->refusal != REFUSAL_NONE) {
         explain_refusal(s, m->refusal, p);
     } else if (m->only_calls) {
@@ -112,12 +117,30 @@ static void check_state(const struct survey *s, const struct survey_member *m, s
     }
 }
 
-/* Names the members that are not known to share the trouble. */
-static void add_other_side(struct buf *b, const struct survey *s)
+/* Returns how many members share the most frequent of the founding ids that were refused. */
+static unsigned count_largest_side(const struct survey *s, uint64_t *founding_id)
+{
+    unsigned most = 0;
+    for (const struct survey_member *m = s->members; m < s->members + s->roll.n; m++) {
+        unsigned n = 0;
+        for (unsigned i = 0; m->other_founding_id != 0 && i < s->roll.n; i++)
+            n += s->members[i].other_founding_id == m->other_founding_id;
+        if (n > most) {
+            most = n;
+            *founding_id = m->other_founding_id;
+        }
+    }
+    return most;
+}
+
+/* Names the members that are not known to share the trouble. If `founding_id` is not 0, only those
+ * that were refused for it. */
+static void add_other_side(struct buf *b, const struct survey *s, uint64_t founding_id)
 {
     size_t start = b->len;
     for (const struct survey_member *m = s->members; m < s->members + s->roll.n; m++) {
-        if (m->troubles & TROUBLE_OTHER_DATA)
+        if ((m->troubles & TROUBLE_OTHER_DATA) ||
+            (founding_id != 0 && m->other_founding_id != founding_id))
             continue;
         if (b->len > start)
             buf_lit(b, ", ");
@@ -131,22 +154,31 @@ static void check_data(const struct survey *s, const struct survey_member *m, st
 {
     if (!(m->troubles & TROUBLE_OTHER_DATA))
         return;
+    uint64_t side = 0;
+    unsigned side_size = m->troubles & TROUBLE_OTHER_FOUNDING ? count_largest_side(s, &side) : 0;
     p->kind = "other_data";
     buf_lit(&p->message, " serves no requests, because its data differs from that of ");
-    add_other_side(&p->message, s);
+    add_other_side(&p->message, s, side);
     if (m->troubles & TROUBLE_OTHER_FOUNDING)
         buf_lit(&p->message, ": the cluster was founded twice, or restored in part");
     else
         buf_lit(&p->message, ": it has applied writes that their leader does not have");
-    buf_lit(&p->remedy, "Compare both sides with copse dump. To keep the data of ");
-    add_other_side(&p->remedy, s);
-    buf_lit(&p->remedy, ": stop ");
-    add_name(&p->remedy, m);
-    buf_printf(&p->remedy,
-               ", move its data away, run copse member remove %" PRIx64
-               ", and add it again. To keep its data: stop all members, move the data of the "
-               "others away, start it with --force-new-cluster, and add them again.",
-               m->row->id);
+    if (side_size > 0 && side_size < s->majority) {
+        buf_lit(&p->message, ". No majority of the members is known to have the same data");
+        buf_lit(&p->remedy, "Start any member that is down, and compare all with copse dump. If "
+                            "none has a leader after a restore, move the data of all members away, "
+                            "and restore one backup on all.");
+    } else {
+        buf_lit(&p->remedy, "Compare both sides with copse dump. To keep the data of ");
+        add_other_side(&p->remedy, s, side);
+        buf_lit(&p->remedy, ": stop ");
+        add_name(&p->remedy, m);
+        buf_printf(&p->remedy,
+                   ", move its data away, run copse member remove %" PRIx64 ", and add it again.",
+                   m->row->id);
+    }
+    buf_lit(&p->remedy, " To keep its data: stop all members, move the data of the others away, "
+                        "start it with --force-new-cluster, and add them again.");
 }
 
 static void check_log(const struct survey *s, const struct survey_member *m, struct problem *p)
@@ -235,8 +267,9 @@ static void check_leader(const struct survey *s, struct problem *p)
         buf_lit(&p->remedy, "Members refuse each other. Mend that first: no data is lost.");
     else
         buf_printf(&p->remedy,
-                   "Start or reconnect members until %u are up. If they are lost for good, restore "
-                   "a backup or use --force-new-cluster.",
+                   "Start or reconnect members until %u are up. If they are lost for good, follow "
+                   "\"The majority is lost\" in repair.md: --force-new-cluster on a member that "
+                   "lags, or a restore, loses writes.",
                    s->majority);
 }
 

@@ -73,6 +73,8 @@ void survey_take(struct survey *s, const struct api_call *call)
         } else if (m->status.reach == MEMBER_UP) {
             m->refusal = REFUSAL_NONE;
         }
+        if (m->status.reach != MEMBER_UP && api->refused_founding_id != NULL)
+            m->other_founding_id = api->refused_founding_id(api->peers, m->row->id);
         m->only_calls = m->status.awaits_call && api->connected_ns != NULL &&
                         api->connected_ns(api->peers, m->row->id) == 0;
         if (m->only_calls && m->status.has_just_called) {

@@ -17,6 +17,7 @@ struct survey_member {
     const struct roll_row *row;
     enum survey_state state;
     enum peer_refusal refusal;
+    uint64_t other_founding_id;  /* it is not up, and was refused for this id; or 0 */
     unsigned troubles;           /* bits of enum member_trouble */
     bool only_calls;             /* it reaches this member, which does not reach it */
     uint64_t unreachable_s;      /* or REPORT_UNKNOWN */

@@ -62,8 +62,28 @@ bool incoming_request_number(const struct httpd_head *head, const char *name, ui
     return text.len <= 16 && hex_u64(text, out);
 }
 
-static void refuse_other_founding(struct incoming_request *v, uint64_t from)
+/* Returns NULL if all places are taken. */
+static struct inbound_member *inbound_of(const struct incoming_request *v, uint64_t from)
 {
+    struct inbound *in = server_of(v)->inbound;
+
+    for (unsigned i = 0; i < CP_COUNT(in->from); i++) {
+        uint64_t id = metric_get(&in->from[i].id);
+
+        if (id == 0)
+            atomic_store_explicit(&in->from[i].id, from, memory_order_relaxed);
+        if (id == 0 || id == from)
+            return &in->from[i];
+    }
+    return NULL;
+}
+
+static void refuse_other_founding(struct incoming_request *v, uint64_t from, uint64_t founding_id)
+{
+    struct inbound_member *sender = inbound_of(v, from);
+
+    if (sender != NULL)
+        atomic_store(&sender->refused_founding_id, founding_id);
     engine_peer_other_founding(server_of(v)->api->engine, from);
     refuse(v, 412,
            "members %" PRIx64 " and %" PRIx64 " were restored from different backups, "
@@ -105,7 +125,7 @@ static bool check_caller(struct incoming_request *v, const struct httpd_head *he
     else if (conf->founding_id != 0 &&
              incoming_request_number(head, PROTOCOL_H_FOUNDING, &founding_id) &&
              founding_id != conf->founding_id)
-        refuse_other_founding(v, *from);
+        refuse_other_founding(v, *from, founding_id);
     else if (conf->is_removed != NULL && conf->is_removed(conf->ctx, *from))
         dismiss(v, *from);
     else
@@ -216,25 +236,13 @@ static void stream_begin(struct incoming_request *v, const struct httpd_head *he
     log_debug("peer.stream", LOG_MEMBER("from", from), LOG_U("number", number));
 }
 
-static void count(struct inbound *in, uint64_t from, size_t bytes)
-{
-    for (unsigned i = 0; i < CP_COUNT(in->from); i++) {
-        uint64_t id = metric_get(&in->from[i].id);
-
-        if (id == 0)
-            atomic_store_explicit(&in->from[i].id, from, memory_order_relaxed);
-        if (id == 0 || id == from) {
-            metric_count(&in->from[i].bytes, bytes);
-            return;
-        }
-    }
-}
-
 static void stream_take(struct incoming_request *v, struct span bytes)
 {
+    struct inbound_member *sender = inbound_of(v, v->reader.from);
     struct err e = {.code = 0};
 
-    count(server_of(v)->inbound, v->reader.from, bytes.len);
+    if (sender != NULL)
+        metric_count(&sender->bytes, bytes.len);
     if (frame_reader_feed(&v->reader, bytes, &e) == 0)
         return;
     log_warn("peer.stream_broken", LOG_MEMBER("from", v->reader.from), LOG_S("reason", e.text));

@@ -179,6 +179,14 @@ enum peer_refusal peer_refusal(struct peer *p, uint64_t id)
     return refusal;
 }
 
+uint64_t peer_refused_founding_id(struct peer *p, uint64_t id)
+{
+    for (unsigned i = 0; i < CP_COUNT(p->inbound.from); i++)
+        if (metric_get(&p->inbound.from[i].id) == id)
+            return atomic_load(&p->inbound.from[i].refused_founding_id);
+    return 0;
+}
+
 #define BOTH_LABELS_BYTES 96
 static const char *both_labels(const struct peer *p, char label[BOTH_LABELS_BYTES], uint64_t id)
 {

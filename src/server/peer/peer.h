@@ -51,6 +51,8 @@ uint64_t peer_connected_ns(struct peer *p, uint64_t id);
 bool peer_is_not_called(struct peer *p);
 /* Why member ID is not up, if it runs. Any thread. */
 enum peer_refusal peer_refusal(struct peer *p, uint64_t id);
+/* Returns the founding id for which a call of that member was last refused, or 0. */
+uint64_t peer_refused_founding_id(struct peer *p, uint64_t id);
 /* What /metrics tells of the way to the others and back; nothing when there are none. Any thread.
  */
 void peer_metrics(struct peer *p, struct buf *out);

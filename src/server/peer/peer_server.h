@@ -14,8 +14,8 @@ struct stream_sender;
 struct inbound {
     atomic_uint streams; /* open now */
     _Atomic uint64_t twin_id, twin_ms; /* the last member that was seen to run twice, and when */
-    struct {
-        _Atomic uint64_t id, bytes;
+    struct inbound_member {
+        _Atomic uint64_t id, bytes, refused_founding_id;
     } from[LIMIT_MEMBERS];
 };
 

@@ -177,6 +177,8 @@ static enum peer_refusal refusal_of(const struct call *c)
 {
     int status = call_status(c);
 
+    if (status == 404 && span_starts(buf_as_span(&c->body), SPAN("404 page not found")))
+        return REFUSAL_ETCD;
     if (status >= 400 && status < 500)
         return REFUSAL_OTHER;
     if (c->result == CURLE_PEER_FAILED_VERIFICATION || c->check.refusal.code != 0)
@@ -196,6 +198,10 @@ static void end_of_stream(struct stream_sender *n, struct peer_link *l)
     if (status == 410) {
         tell_down(l, "peer.removed_us", reason);
         n->conf.removed(n->conf.ctx, l->id);
+    } else if (atomic_load(&l->refusal) == REFUSAL_ETCD) {
+        tell_down(l, "peer.refused",
+                  "it responds as etcd, which cannot be in one cluster with copse; move that host "
+                  "too, or correct the peer URL if it is a client URL");
     } else if (status != 0) {
         tell_down(l, "peer.refused", reason);
     } else {

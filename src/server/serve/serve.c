@@ -203,6 +203,11 @@ static enum peer_refusal refusal(void *peer, uint64_t id)
     return peer_refusal(peer, id);
 }
 
+static uint64_t refused_founding_id(void *peer, uint64_t id)
+{
+    return peer_refused_founding_id(peer, id);
+}
+
 static int start_engine(struct server *s, struct err *e)
 {
     const struct options *o = &s->options;
@@ -351,6 +356,7 @@ static int server_start(struct server *s, struct err *e)
                           .connected_ns = connected_ns,
                           .not_called = not_called,
                           .refusal = refusal,
+                          .refused_founding_id = refused_founding_id,
                           .peers = s->peer,
                           .listen_peer_urls = o->listen_peer_urls,
                           .peer_urls = o->advertise_peer.text,
