@@ -1,9 +1,11 @@
 /* What etcd has written, by its first byte: J: a snapshot's JSON; L: a file of the log; R: requests
- * and other data of entries, each behind a byte that is its length. Whatever is taken is a sound
- * store. */
+ * and other data of entries, each behind a byte that is its length; D: the database of v3.
+ * Whatever is taken is a sound store. */
 #include "base/json/gojson.h"
 #include "storage/etcd/log_files.h"
+#include "storage/etcd/member_changes.h"
 #include "storage/etcd/replay.h"
+#include "storage/etcd/v3_database.h"
 #include "store_look.h"
 #include "fuzz.h"
 
@@ -23,6 +25,10 @@ static void check(struct etcd_store *s)
     etcd_store_finish(s);
     store_check(s->keys);
     store_check(s->system);
+    struct buf members = {0}, why = {0};
+    members_describe(s, &members);
+    CP_ASSERT(gojson_check(buf_as_span(&members), &why));
+    buf_fini(&members);
 }
 
 static void take_json(struct etcd_store *s, struct span json)
@@ -88,6 +94,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
         take_log(s, rest);
     else if (n > 0 && bytes[0] == 'R')
         take_requests(s, rest);
+    else if (n > 0 && bytes[0] == 'D')
+        (void)v3_database_has_keys(rest);
     etcd_store_free(s);
     return 0;
 }

@@ -5,6 +5,7 @@
 #include "cli/admin/commands.h"
 #include "cli/admin/fetch_backup.h"
 #include "cli/admin/source.h"
+#include "client/common/session.h"
 #include "cluster/membership/etcd_ids.h"
 
 static void on_damaged(const struct err *e)
@@ -13,13 +14,14 @@ static void on_damaged(const struct err *e)
              LOG_S("effect", "the one before it and the log are tried"));
 }
 
-static int back_up(const struct opts *o, struct copy_info *info, struct err *e)
+static int back_up(const struct session *s, const struct opts *o, struct copy_info *info, struct err *e)
 {
     struct progress_line line;
     struct source source = {.command = "backup",
                             .path = admin_text_or(o, "data-dir", "."),
                             .wal_dir = admin_text_or(o, "wal-dir", NULL),
                             .salvage = opts_flag(o, "salvage"),
+                            .is_etcdctl = session_is_etcdctl(s),
                             .line = &line};
     struct founder self = {.id = rand_u64() | 1, .name = SPAN("")};
     struct copy_conf conf = {.cluster_id = etcd_cluster_id(&self.id, 1),
@@ -31,10 +33,11 @@ static int back_up(const struct opts *o, struct copy_info *info, struct err *e)
         return err_set(e, ERR_USAGE, "--with-v3: copse has no v3 data");
     progress_line_begin(&line, source.command);
     int rv = source_find(&source, e);
-    if (rv != 0)
-        return rv;
-    return source_copy(&source, conf, admin_text_or(o, "backup-dir", "."),
-                       admin_text_or(o, "backup-wal-dir", NULL), info, e);
+    if (rv == 0)
+        rv = source_copy(&source, conf, admin_text_or(o, "backup-dir", "."),
+                         admin_text_or(o, "backup-wal-dir", NULL), info, e);
+    source_end(&source);
+    return rv;
 }
 
 enum exit_status backup_run(struct session *s, const struct opts *o)
@@ -43,7 +46,7 @@ enum exit_status backup_run(struct session *s, const struct opts *o)
     struct err e = {.code = 0};
     if (o->args_count > 0)
         return fetch_backup_run(s, o);
-    if (back_up(o, &info, &e) != 0) {
+    if (back_up(s, o, &info, &e) != 0) {
         log_error("backup.failed", LOG_S("error", e.text));
         return EXIT_FAILED;
     }

@@ -28,7 +28,8 @@ static const struct opt_def backup_defs[] = {
 };
 static const struct opt_def restore_defs[] = {
     TEXT_OPTION("data-dir", "DIR", "directory to make; empty or new (default: NAME.copse)"),
-    TEXT_OPTION("wal-dir", "DIR", "log of the backup (default: BACKUP/member/wal)"),
+    TEXT_OPTION("as-member", "ETCD-DIR", "replace this etcd member, with its ids, name and peers"),
+    TEXT_OPTION("wal-dir", "DIR", "log of the backup or of etcd (default: its member/wal)"),
     {.name = "keep-index",
      .kind = OPT_BOOL,
      .text = "keep the index; only if the backup has the newest data"},
@@ -68,9 +69,11 @@ const struct ctl_command admin_commands[] = {
      "For a cluster, run it for each member with its own name and URLs. Use the same backup,\n"
      "   --initial-cluster and token for all. Start each server with the flags of its restore.\n"
      "   BACKUP is the file or the directory that copse backup has written.\n"
-     "   ETCD-DIR is the data directory of etcd 2.x or 3.0 to 3.5. Stop etcd first.\n"
      "   The index grows by 100000000, so that clients that have seen later changes read\n"
-     "   everything again. The index of etcd's data stays.\n"
+     "   everything again.\n\n"
+     "   To move from etcd 2.x or 3.0 to 3.5, stop it on all hosts, and back up the last one.\n"
+     "   Restore that backup on each host with --as-member, and add the printed lines to the\n"
+     "   settings. A single server needs no backup. Ids, names, URLs and the index stay.\n\n"
      "   Exit status: 0 success, 1 failure, 2 invalid arguments.",
      DEFS(restore_defs), .takes = 1, .run = restore_run, .is_offline = true,
      .example = "restore monday.backup --data-dir /var/lib/copse"},

@@ -1,8 +1,8 @@
 #include "cli/admin/copy_datadir.h"
 
-#include "base/hash.h"
 #include "base/mem.h"
 #include "base/proto/index_gap.h"
+#include "cli/admin/data_hash.h"
 #include "cli/admin/wrong_source.h"
 #include "cluster/recovery/log_entries.h"
 #include "cluster/recovery/read_snapshot_file.h"
@@ -11,7 +11,6 @@
 #include "data/store/read.h"
 #include "storage/disk/wal.h"
 
-#include <endian.h>
 #include <errno.h>
 
 #define PIECE_BYTES     ((size_t)1 << 20) /* rendered before it is written */
@@ -149,7 +148,7 @@ static void apply_log(struct copying *c)
 
 /* The members of the new cluster in place of those of the old one. Its configuration is as old as
  * the last entry. */
-static void replace_members(struct copying *c)
+static int replace_members(struct copying *c, struct err *e)
 {
     struct member_table *t = &c->state->members.table;
     uint32_t level = t->level;
@@ -165,40 +164,17 @@ static void replace_members(struct copying *c)
         unsigned indexes;
         for (unsigned k = 0; k < f->n_peer_urls; k++)
             add.member.peer_urls[add.member.n_peer_urls++] = f->peer_urls[k];
-        enum member_outcome outcome = member_apply(t, &add, &indexes);
-        CP_ASSERT(outcome == MEMBER_DONE);
+        /* With its client URLs a member counts as started, so its host cannot join, and vote,
+         * without having been restored. */
+        if (c->conf->etcd != NULL)
+            add.member = c->conf->etcd->members.m[i];
+        if (member_apply(t, &add, &indexes) != MEMBER_DONE)
+            return err_set(e, ERR_CORRUPT, "two members have the same id or peer URL");
         c->mark.members.m[i].id = f->id;
         c->mark.members.m[i].role = MEMBER_VOTER;
     }
     c->mark.members.n = c->conf->n_founders;
-}
-
-/* The same bytes on any machine. */
-static uint64_t hash_numbers(uint64_t hash, uint64_t a, uint64_t b, uint64_t c)
-{
-    const uint64_t key[2] = {hash, 0}, numbers[] = {htole64(a), htole64(b), htole64(c)};
-    return hash_keyed(key, span_make(numbers, sizeof(numbers)));
-}
-
-static uint64_t hash_span(uint64_t hash, struct span s)
-{
-    const uint64_t key[2] = {hash, s.len};
-    return hash_keyed(key, s);
-}
-
-/* As deep as paths may be: LIMIT_PATH_DEPTH. */
-static uint64_t hash_below(uint64_t hash, const struct node *dir)
-{
-    struct read_cursor c;
-    const struct node *n;
-    read_children(&c, dir);
-    while ((n = read_next(&c)) != NULL) {
-        struct node_view v;
-        node_view(n, &v);
-        hash = hash_span(hash_numbers(hash, v.created, v.modified, v.dir), node_name(n));
-        hash = v.dir ? hash_numbers(hash_below(hash, n), 0, 0, 0) : hash_span(hash, v.value);
-    }
-    return hash;
+    return 0;
 }
 
 static int write_lines(const struct copying *c, struct dump *dump, struct snapfile_id id,
@@ -232,8 +208,10 @@ static int write_snapshot(struct copying *c, struct err *e)
     int pin;
     struct dump *dump = state_machine_dump(c->state, &c->mark, &v, &pin);
     c->info->index = version_index(v);
-    c->info->hash =
-        hash_below(hash_numbers(version_index(v), c->mark.index, c->mark.term, 0), version_root(v));
+    uint64_t hash = data_hash_numbers(version_index(v), c->mark.index, c->mark.term, 0);
+    c->info->hash = data_hash_tree(hash, version_root(v), false);
+    if (c->conf->etcd != NULL)
+        c->info->hash = data_hash_span(c->info->hash, buf_as_span(&c->conf->etcd->text));
     int rv =
         write_lines(c, dump, (struct snapfile_id){.index = c->mark.index, .term = c->mark.term}, e);
     dump_free(dump);
@@ -311,8 +289,14 @@ static int copy(struct copying *c, struct err *e)
     apply_log(c);
     if (c->state->index == 0)
         return err_set(e, -ENOENT, "there is nothing in %s yet", c->conf->from_wal);
-    replace_members(c);
-    rv = write_snapshot(c, e);
+    const struct etcd_record *etcd = c->conf->etcd;
+    if (etcd != NULL && (c->state->index != etcd->entry || c->state->term != etcd->term))
+        return err_set(e, ERR_CORRUPT,
+                       "the backup has changed since it was made, or is a mix of two; remove it, "
+                       "and copy it again");
+    rv = replace_members(c, e);
+    if (rv == 0)
+        rv = write_snapshot(c, e);
     return rv == 0 ? write_log(c, e) : rv;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "base/progress_line.h"
+#include "cli/admin/etcd_record.h"
 #include "cluster/membership/initial_cluster.h"
 #include "data/codec/load.h"
 #include "storage/disk/diskio.h"
@@ -25,6 +26,8 @@ struct copy_conf {
     /* All members of the new cluster; for each of them the same is to be copied. */
     unsigned n_founders;
     const struct founder *founders;
+    /* With --as-member: the record of the source, whose members are the founders. Else NULL. */
+    const struct etcd_record *etcd;
     /* A snapshot was damaged; the one before it is tried. */
     void (*damaged)(const struct err *e);
     struct progress_line *progress;
@@ -34,7 +37,7 @@ struct copy_info {
     uint64_t snapshot_index; /* 0: none */
     uint64_t last_index, entries;
     uint64_t index; /* of the key space */
-    uint64_t hash;  /* of what was copied: its place in the log, and all nodes */
+    uint64_t hash;  /* of what was copied: its place in the log, all nodes, and etcd's record */
 };
 
 /* All is durable on 0, except the names of TO's directories themselves. Every entry is taken,

@@ -3,8 +3,10 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/proto/peer_url.h"
+#include "cli/admin/as_member.h"
 #include "cli/admin/commands.h"
 #include "cli/admin/source.h"
+#include "client/common/session.h"
 #include "cluster/membership/initial_cluster.h"
 #include "data/codec/command.h"
 
@@ -59,19 +61,35 @@ static int identify(const struct opts *o, struct identity *id, struct err *e)
     return rv;
 }
 
-static void on_damaged(const struct err *e)
+/* Warns if the source comes from etcd, and the new cluster is not the same one. */
+static void warn_of_other_cluster(struct source *source, const struct initial_cluster *initial)
 {
-    fprintf(stderr, "copse: restore: %s; the snapshot before it and the log are tried\n", e->text);
+    const struct remote_members *etcd = &source->record.members;
+    struct err none;
+    if (source->kind != SOURCE_ETCD && etcd_record_read(&source->record, source->path, &none) != 0)
+        return;
+    if (etcd->n > 1 && initial->n == 1)
+        fprintf(stderr,
+                "copse: restore: etcd had %u members, but this directory is a cluster of its own, "
+                "which shares no writes or locks with the others. To move the whole cluster, use "
+                "--as-member on each host\n",
+                etcd->n);
+    if (etcd->n > 0 && etcd->cluster_id != initial->cluster_id)
+        fprintf(stderr,
+                "copse: restore: the cluster id is no longer %" PRIx64 ", so running clients may "
+                "have to be restarted. To keep the id, use --as-member\n",
+                etcd->cluster_id);
 }
 
-static int restore(const struct opts *o, const struct identity *id, const char *dir,
-                   struct copy_info *info, struct err *e)
+static int restore(const struct session *s, const struct opts *o, const struct identity *id,
+                   const char *dir, struct err *e)
 {
     struct progress_line line;
     struct source source = {.command = "restore",
                             .path = o->args[0],
                             .wal_dir = admin_text_or(o, "wal-dir", NULL),
                             .salvage = opts_flag(o, "salvage"),
+                            .is_etcdctl = session_is_etcdctl(s),
                             .line = &line};
     progress_line_begin(&line, source.command);
     int rv = source_find(&source, e);
@@ -81,34 +99,33 @@ static int restore(const struct opts *o, const struct identity *id, const char *
     if (source.kind == SOURCE_ETCD && id->initial.n > 1)
         return err_set(e, ERR_FOREIGN,
                        "%s is the directory of one member; run copse backup --data-dir %s "
-                       "--backup-dir NEW once, then restore NEW on every machine",
+                       "--backup-dir NEW once, then restore NEW on every machine with --as-member",
                        o->args[0], o->args[0]);
     struct copy_conf conf = {
         .cluster_id = id->initial.cluster_id,
         .member_id = id->self->id,
         .raise_index = source.kind != SOURCE_ETCD && !opts_flag(o, "keep-index"),
         .n_founders = id->initial.n,
-        .founders = id->initial.founders,
-        .damaged = on_damaged};
-    return source_copy(&source, conf, dir, NULL, info, e);
+        .founders = id->initial.founders};
+    rv = source_restore(&source, conf, dir, e);
+    if (rv == 0 && !source.is_etcdctl)
+        warn_of_other_cluster(&source, &id->initial);
+    source_end(&source);
+    return rv;
 }
 
 enum exit_status restore_run(struct session *s, const struct opts *o)
 {
     struct identity id = {.self = NULL};
-    struct copy_info info;
     struct err e = {.code = 0};
+    if (opts_get(o, "as-member")->set)
+        return as_member_restore(o, &e) == 0 ? EXIT_FINE : admin_fail(s, &e);
     char *by_name = mem_printf("%s.copse", admin_text_or(o, "name", "default"));
-    const char *dir = admin_text_or(o, "data-dir", by_name);
     int rv = admin_check_argument(o, "name the backup, snapshot or directory to restore", &e);
     if (rv == 0)
         rv = identify(o, &id, &e);
     if (rv == 0)
-        rv = restore(o, &id, dir, &info, &e);
-    if (rv == 0)
-        printf("restored up to entry %" PRIu64 " into %s: member %" PRIx64 " of cluster %" PRIx64
-               "\n",
-               info.last_index, dir, id.self->id, id.initial.cluster_id);
+        rv = restore(s, o, &id, admin_text_or(o, "data-dir", by_name), &e);
     mem_free(by_name);
     initial_cluster_fini(&id.initial);
     return rv == 0 ? EXIT_FINE : admin_fail(s, &e);

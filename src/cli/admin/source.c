@@ -120,30 +120,52 @@ static void print_summary(const struct load_result *r, const struct etcd_info *i
     printf("index %" PRIu64 ", events since %" PRIu64 "\n", r->head.index, r->head.history_oldest);
 }
 
-int source_read_etcd(const struct source *s, bool summary, struct load_result *out, struct err *e)
+static void warn_of_what_stays_behind(struct source *s, const struct etcd_info *info)
 {
-    struct source self = *s;
+    if (info->has_v3_writes)
+        on_note(s, "etcd has also taken v3 writes. copse takes over only v2 keys, so programs that "
+                   "use the v3 API need another server");
+    if (info->learner_id != 0 && !s->is_replaced)
+        on_note(s, "the cluster has a learner; promote or remove it before restore --as-member");
+}
+
+int source_read_etcd(struct source *s, bool summary, struct load_result *out, struct err *e)
+{
     struct etcd_info info;
     struct etcd_conf conf = {.dir = s->path,
                              .wal_dir = s->wal_dir,
                              .salvage = s->salvage,
+                             .may_be_empty = s->is_replaced,
                              .now_ns = clock_wall_ns(&clock_system),
                              .note = on_note,
                              .progress = on_progress,
-                             .ctx = &self};
+                             .ctx = s};
     int rv = etcd_read_dir(&conf, out, &info, e);
     progress_line_clear(s->line);
-    if (rv == 0 && summary)
+    if (rv != 0)
+        return rv;
+    etcd_record_make(&s->record, &info, out->store);
+    s->member_id = info.member_id;
+    buf_fini(&info.members);
+    if (info.in_use && s->is_replaced)
+        return err_set(e, ERR_LOCKED,
+                       "etcd is running on %s; stop it on all hosts, and only then make the backup",
+                       s->path);
+    if (summary)
         print_summary(out, &info);
-    if (rv == 0 && info.in_use)
-        on_note(conf.ctx, "etcd is running: later writes are missing; stop it and run this again");
-    return rv;
+    if (!s->is_etcdctl)
+        warn_of_what_stays_behind(s, &info);
+    if (info.in_use && strcmp(s->command, "verify") == 0)
+        on_note(s, "etcd is running, so its later writes are not checked");
+    else if (info.in_use)
+        on_note(s, "etcd is running: later writes are missing; stop it and run this again");
+    return 0;
 }
 
 /* ---- into a new directory ---- */
 
-static int write_target(struct copy_conf *conf, bool restores, const char *dir, const char *log,
-                        struct copy_info *info, struct err *e)
+static int write_target(const struct source *s, struct copy_conf *conf, bool restores,
+                        const char *dir, const char *log, struct copy_info *info, struct err *e)
 {
     struct target to;
     int rv = target_begin(&to, dir, log, restores, e);
@@ -154,13 +176,15 @@ static int write_target(struct copy_conf *conf, bool restores, const char *dir, 
     progress_line_clear(conf->progress);
     if (rv == 0 && restores)
         rv = founding_id_write(to.data.path, info->hash, e);
+    if (rv == 0 && !restores && s->kind == SOURCE_ETCD)
+        rv = etcd_record_write(&s->record, to.data.path, e);
     if (rv == 0)
         return target_commit(&to, e);
     target_abort(&to);
     return rv;
 }
 
-int source_copy(const struct source *s, struct copy_conf conf, const char *dir, const char *log,
+int source_copy(struct source *s, struct copy_conf conf, const char *dir, const char *log,
                 struct copy_info *info, struct err *e)
 {
     bool restores = strcmp(s->command, "restore") == 0;
@@ -169,12 +193,12 @@ int source_copy(const struct source *s, struct copy_conf conf, const char *dir, 
     long holder;
     int rv = 0;
     progress_line_part(s->line, 0, COPY_READ_PERCENT);
-    if (s->kind == SOURCE_ETCD) {
+    if (s->kind == SOURCE_ETCD && conf.loaded == NULL) {
         rv = source_read_etcd(s, restores, &loaded, e);
         conf.loaded = &loaded;
     } else if (s->kind == SOURCE_FILE && restores) {
         conf.snapshot = s->path;
-    } else {
+    } else if (s->kind != SOURCE_ETCD) {
         rv = datadir_look(&from, s->path, &holder, e);
     }
     conf.io = &diskio_system;
@@ -182,8 +206,30 @@ int source_copy(const struct source *s, struct copy_conf conf, const char *dir, 
     conf.from_snap = from.snap;
     conf.progress = s->line;
     if (rv == 0)
-        rv = write_target(&conf, restores, dir, log, info, e);
+        rv = write_target(s, &conf, restores, dir, log, info, e);
     load_result_fini(&loaded);
     datadir_close(&from);
     return rv;
+}
+
+static void on_damaged(const struct err *e)
+{
+    fprintf(stderr, "copse: restore: %s; the snapshot before it and the log are tried\n", e->text);
+}
+
+int source_restore(struct source *s, struct copy_conf conf, const char *dir, struct err *e)
+{
+    struct copy_info info = {0};
+    conf.damaged = on_damaged;
+    int rv = source_copy(s, conf, dir, NULL, &info, e);
+    if (rv == 0)
+        printf("restored up to entry %" PRIu64 " into %s: member %" PRIx64 " of cluster %" PRIx64
+               "\n",
+               info.last_index, dir, conf.member_id, conf.cluster_id);
+    return rv;
+}
+
+void source_end(struct source *s)
+{
+    etcd_record_fini(&s->record);
 }

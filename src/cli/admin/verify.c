@@ -4,6 +4,7 @@
 #include "cli/admin/commands.h"
 #include "cli/admin/source.h"
 #include "cli/admin/wrong_source.h"
+#include "client/common/session.h"
 #include "cluster/recovery/log_after_snapshot.h"
 #include "cluster/recovery/read_snapshot_file.h"
 #include "storage/disk/datadir.h"
@@ -162,7 +163,7 @@ static void print_reach(const struct verifying *v)
 /* These give an error if there is nothing to judge; what is damaged they count. */
 
 /* A snapshot file, or a directory of etcd. */
-static int verify_whole(struct verifying *v, const struct source *source, struct err *e)
+static int verify_whole(struct verifying *v, struct source *source, struct err *e)
 {
     struct load_result r;
     int rv = source->kind == SOURCE_ETCD ? source_read_etcd(source, true, &r, e)
@@ -209,6 +210,7 @@ enum exit_status verify_run(struct session *s, const struct opts *o)
                             .path = o->args[0],
                             .wal_dir = admin_text_or(o, "wal-dir", NULL),
                             .salvage = opts_flag(o, "salvage"),
+                            .is_etcdctl = session_is_etcdctl(s),
                             .line = &line};
     progress_line_begin(&line, source.command);
     int rv = admin_check_argument(o, "name the directory or snapshot to verify", &e);
@@ -217,6 +219,7 @@ enum exit_status verify_run(struct session *s, const struct opts *o)
     if (rv == 0)
         rv = source.kind == SOURCE_COPSE ? verify_datadir(&v, &source, &e)
                                          : verify_whole(&v, &source, &e);
+    source_end(&source);
     if (rv != 0)
         return admin_fail(s, &e);
     printf("%s\n", v.bad == 0 ? "sound" : "damaged");

@@ -168,7 +168,8 @@ static int ask_until(struct bootstrap *b, const struct founder *self, struct joi
             return err_set(e, ERR_USAGE,
                            "--initial-cluster-state=existing: --initial-cluster names no other "
                            "member to ask; on one of them: copse member add NAME URL, and start "
-                           "with what that prints; " TO_BEGIN_AGAIN);
+                           "with what that prints; if you move from etcd, run copse restore "
+                           "--as-member first; " TO_BEGIN_AGAIN);
         if (clock_mono_ns(&clock_system) >= end_ns)
             return err_set(e, ERR_NET,
                            "cannot fetch cluster info from peer urls: %s; start those members "

@@ -7,6 +7,7 @@
 #include "server/serve/secure.h"
 #include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
+#include "storage/disk/etcd_dir.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -76,6 +77,8 @@ int preflight(const struct options *o, struct err *e)
         rv = options_blame_data_dir(o, e);
     if (rv == 0 && o->wal_dir[0] != '\0')
         rv = check_directory(o->wal_dir, e);
+    if (rv == 0)
+        rv = etcd_dir_refuse_log(o->wal_dir, e);
     if (rv == 0)
         rv = secure_check(o, e);
     return rv == 0 ? listeners_check(o, e) : rv;

@@ -43,26 +43,35 @@ static bool has_bytes(const char *path, off_t at, struct span bytes)
     return has;
 }
 
+enum log_owner { LOG_UNKNOWN, LOG_OF_ETCD, LOG_OF_COPSE };
+
+static enum log_owner find_log_owner(const char *wal)
+{
+    enum log_owner owner = LOG_UNKNOWN;
+    char *first = NULL;
+    (void)diskio_system.list(NULL, wal, on_log_file, &first);
+    if (first == NULL)
+        return owner;
+    char *path = mem_printf("%s/%s", wal, first);
+    /* behind the length of a record, a checksum record: field 1 is 4, then comes field 2 */
+    if (has_bytes(path, 8, SPAN("\x08\x04\x10")))
+        owner = LOG_OF_ETCD;
+    else if (has_bytes(path, 0, SPAN("copsewal")))
+        owner = LOG_OF_COPSE;
+    mem_free(path);
+    mem_free(first);
+    return owner;
+}
+
 bool etcd_dir_is(const char *path, const char *wal)
 {
-    struct buf name = {0};
-    char *first = NULL;
-    bool is = false, is_copse = false;
-    buf_printf(&name, "%s%s", wal != NULL ? wal : path, wal != NULL ? "" : "/member/wal");
-    (void)diskio_system.list(NULL, buf_cstr(&name), on_log_file, &first);
-    if (first != NULL) {
-        buf_printf(&name, "/%s", first);
-        /* behind the length of a record, a checksum record: field 1 is 4, then comes field 2 */
-        is = has_bytes(buf_cstr(&name), 8, SPAN("\x08\x04\x10"));
-        is_copse = has_bytes(buf_cstr(&name), 0, SPAN("copsewal"));
-    }
-    if (!is && !is_copse) { /* the log is elsewhere, or its beginning is damaged */
-        buf_clear(&name);
-        buf_printf(&name, "%s/member/snap", path);
-        (void)diskio_system.list(NULL, buf_cstr(&name), on_snapshot, &is);
-    }
-    mem_free(first);
-    buf_fini(&name);
+    char *usual = mem_printf("%s/member/wal", path), *snap = mem_printf("%s/member/snap", path);
+    enum log_owner owner = find_log_owner(wal != NULL ? wal : usual);
+    bool is = owner == LOG_OF_ETCD;
+    if (owner == LOG_UNKNOWN) /* the log is elsewhere, or its beginning is damaged */
+        (void)diskio_system.list(NULL, snap, on_snapshot, &is);
+    mem_free(usual);
+    mem_free(snap);
     return is;
 }
 
@@ -70,8 +79,18 @@ int etcd_dir_refuse(const char *path, struct err *e)
 {
     if (!etcd_dir_is(path, NULL))
         return 0;
-    return err_set(e, ERR_FOREIGN, "%s belongs to etcd; run copse restore %s --data-dir NEW", path,
-                   path);
+    return err_set(e, ERR_FOREIGN,
+                   "%s belongs to etcd; run copse restore --as-member %s --data-dir NEW", path, path);
+}
+
+int etcd_dir_refuse_log(const char *wal, struct err *e)
+{
+    if (wal[0] == '\0' || find_log_owner(wal) != LOG_OF_ETCD)
+        return 0;
+    return err_set(e, ERR_USAGE,
+                   "--wal-dir %s holds etcd's log. Leave it there, because restore --as-member and "
+                   "the way back to etcd need it; remove the setting, or give copse an empty directory",
+                   wal);
 }
 
 void etcd_dir_warn_beside(const char *data_dir, const char *name)
@@ -84,7 +103,7 @@ void etcd_dir_warn_beside(const char *data_dir, const char *name)
     struct buf beside = {0}, advice = {0};
     buf_span(&beside, span_make(data_dir, n));
     buf_printf(&beside, "%s.etcd", name);
-    buf_printf(&advice, "run copse restore %s --data-dir NEW", buf_cstr(&beside));
+    buf_printf(&advice, "run copse restore --as-member %s --data-dir NEW", buf_cstr(&beside));
     if (etcd_dir_is(buf_cstr(&beside), NULL))
         log_warn("datadir.etcd_beside", LOG_S("etcd", buf_cstr(&beside)),
                  LOG_S("effect", "its data is not taken over; this member begins empty"),

@@ -4,6 +4,7 @@
 #include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
+#include "storage/disk/etcd_dir.h"
 #include "storage/disk/segment.h"
 
 #include <errno.h>
@@ -188,6 +189,8 @@ int waldir_settle(const char *data_dir, const char *wal_dir, struct err *e)
     char *member = datadir_join(data_dir, "member"), *wal = datadir_join(member, "wal"),
          *target = NULL;
     int rv = waldir_check(wal, e);
+    if (rv == 0)
+        rv = etcd_dir_refuse_log(wal_dir, e);
     if (rv == 0 && wal_dir[0] != '\0') {
         rv = datadir_make(wal_dir, e);
         if (rv == 0 && (target = realpath(wal_dir, NULL)) == NULL)

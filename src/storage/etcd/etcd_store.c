@@ -186,6 +186,7 @@ int etcd_store_load(struct etcd_store *s, const struct snapshot_file *file,
     s->keys = s->system = NULL;
     s->may_be_damaged = l.unordered || span_contains(json, SPAN(REPLACEMENT));
     s->loaded_index = index;
+    s->learner_id = file->learner_id;
     history_reset(&s->history, index);
     int rv = load_parts(s, &l, e);
     if (rv == 0)

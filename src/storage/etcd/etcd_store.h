@@ -17,6 +17,8 @@ struct etcd_store {
     struct name_list long_keys;     /* those that were left out */
     struct name_list left_accounts; /* users and roles that were left out */
     uint64_t loaded_index;          /* of the snapshot; 0: none */
+    uint64_t learner_id;            /* the member that has no vote; 0: none */
+    bool has_v3_writes;             /* among the entries that were replayed */
     bool may_be_damaged;            /* U+FFFD stands in the snapshot */
 };
 

@@ -104,8 +104,10 @@ static int take_record(struct log_files *log, const struct record *r, struct err
     struct protobuf m;
     log->crc = r->crc;
     log->begun = true;
-    if (r->type == RECORD_METADATA && protobuf_read(r->data, &m))
+    if (r->type == RECORD_METADATA && protobuf_read(r->data, &m)) {
         log->member_id = m.number[1];
+        log->cluster_id = m.number[2];
+    }
     return r->type == RECORD_ENTRY ? take_entry(log, r->data, e) : 0;
 }
 

@@ -12,7 +12,7 @@ struct log_files {
     size_t n;
     uint32_t crc; /* over the data of all records so far */
     bool begun;   /* the first record was read */
-    uint64_t member_id;
+    uint64_t member_id, cluster_id;
     bool in_use; /* etcd is running on these files */
 };
 

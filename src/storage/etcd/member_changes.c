@@ -1,6 +1,8 @@
 #include "storage/etcd/member_changes.h"
 
+#include "base/hex.h"
 #include "base/json/gojson_object.h"
+#include "base/json/jsonw.h"
 #include "data/store/edit.h"
 #include "data/store/read.h"
 #include "storage/etcd/protobuf.h"
@@ -120,6 +122,8 @@ bool member_change_replay(struct etcd_store *s, struct span change)
     bool wants_known = type == CHANGE_REMOVE || type == CHANGE_UPDATE || peers.promotes;
     if (exists(s, removed) || known != wants_known)
         return true; /* refused, though it is in the log */
+    if (s->learner_id == m.number[ID] && (type == CHANGE_REMOVE || peers.promotes))
+        s->learner_id = 0;
     if (type == CHANGE_REMOVE) {
         struct store_op op = {
             .verb = OP_DELETE, .flags = OP_DIR | OP_RECURSIVE, .path = span_of(member)};
@@ -129,6 +133,70 @@ bool member_change_replay(struct etcd_store *s, struct span change)
         replay_burn(s); /* the member keeps its URLs, which the change does not name */
     } else if (!is_taken(s, id, &peers)) {
         put(s, attributes, m.bytes[MEMBER], known ? OP_EXIST_YES : OP_EXIST_NO);
+        if (type == CHANGE_ADD_LEARNER)
+            s->learner_id = m.number[ID];
     }
     return true;
+}
+
+/* ---- all members ---- */
+
+/* Returns false if they are there, and cannot be read. */
+static bool read_attributes(const struct node *member, struct span name,
+                            const struct gojson_field *fields, struct buf *strings)
+{
+    const struct node *n = edit_node_at(member, name);
+    struct node_view view = {.dir = true};
+    if (n != NULL)
+        node_view(n, &view);
+    return view.dir || gojson_parse(view.value, (struct gojson_field){.object = fields}, strings);
+}
+
+static void describe_urls(struct buf *out, const char *field, struct gojson_walk urls)
+{
+    buf_printf(out, ",\"%s\":[", field);
+    for (bool is_first = true; gojson_next_item(&urls); is_first = false) {
+        buf_span(out, is_first ? SPAN("") : SPAN(","));
+        buf_span(out, gojson_raw(&urls));
+    }
+    buf_char(out, ']');
+}
+
+/* The stored JSON is not copied, because a snapshot and the log give it different fields. */
+static void describe_member(const struct node *member, struct buf *out)
+{
+    struct gojson_walk peer_urls = {0}, client_urls = {0};
+    struct span name = SPAN("");
+    const struct gojson_field raft[] = {{"peerURLs", .list = &peer_urls}, {0}};
+    const struct gojson_field own[] = {
+        {"name", .text = &name}, {"clientURLs", .list = &client_urls}, {0}};
+    struct buf strings = {0};
+    uint64_t id;
+    bool is_readable = hex_u64(node_name(member), &id) &&
+                       read_attributes(member, SPAN(RAFT_ATTRIBUTES), raft, &strings) &&
+                       read_attributes(member, SPAN(ATTRIBUTES), own, &strings);
+    buf_printf(out, "{\"id\":%" PRIu64, is_readable ? id : 0);
+    describe_urls(out, "peerURLs", peer_urls);
+    describe_urls(out, "clientURLs", client_urls);
+    buf_lit(out, ",\"name\":");
+    jsonw_str(out, name);
+    buf_char(out, '}');
+    buf_fini(&strings);
+}
+
+void members_describe(struct etcd_store *s, struct buf *out)
+{
+    struct read_cursor cursor;
+    store_publish(s->system);
+    const struct node *all = edit_node_at(version_root(store_pin(s->system, 0)), SPAN(MEMBERS));
+    if (all != NULL)
+        read_children(&cursor, all);
+    buf_char(out, '[');
+    for (const struct node *n; all != NULL && (n = read_next(&cursor)) != NULL;) {
+        if (out->ptr[out->len - 1] != '[')
+            buf_char(out, ',');
+        describe_member(n, out);
+    }
+    buf_char(out, ']');
+    store_unpin(s->system, 0);
 }

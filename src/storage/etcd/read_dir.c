@@ -4,8 +4,10 @@
 #include "storage/disk/file_names.h"
 #include "storage/etcd/etcd_store.h"
 #include "storage/etcd/log_files.h"
+#include "storage/etcd/member_changes.h"
 #include "storage/etcd/replay.h"
 #include "storage/etcd/summary.h"
+#include "storage/etcd/v3_database.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -113,6 +115,18 @@ static int replay_log(struct reading *r, struct err *e)
     return rv;
 }
 
+/* Version 2 has no such file, and the v2 data does not need it. */
+static bool has_v3_keys(const char *dir)
+{
+    struct mapped_file file;
+    struct err ignored;
+    char *path = mem_printf("%s/member/snap/db", dir);
+    bool has = mapped_file_open(&file, path, &ignored) == 0 && v3_database_has_keys(file.bytes);
+    mapped_file_close(&file);
+    mem_free(path);
+    return has;
+}
+
 /* Gives all that R has to OUT. */
 static void hand_over(struct reading *r, struct load_result *out)
 {
@@ -147,6 +161,10 @@ static int read_all(struct reading *r, struct load_result *out, struct etcd_info
     rv = summary_make(r->state, r->conf, info, e);
     if (rv != 0)
         return rv;
+    members_describe(r->state, &info->members);
+    info->learner_id = r->state->learner_id;
+    info->has_v3_writes = r->state->has_v3_writes || has_v3_keys(r->conf->dir);
+    info->cluster_id = r->log.cluster_id;
     info->member_id = r->log.member_id;
     info->in_use = r->log.in_use;
     info->last_index = r->last_index;

@@ -2,12 +2,14 @@
  * own tree, accounts, event history and index. Only reads. Any thread. */
 #pragma once
 
+#include "base/buf.h"
 #include "data/codec/load.h"
 
 struct etcd_conf {
     const char *dir;     /* with member/snap, and member/wal unless */
     const char *wal_dir; /* the log is elsewhere; NULL: it is not */
     bool salvage;        /* if the log is damaged, take what is before the damage */
+    bool may_be_empty;   /* it is no error if there is no v2 data */
     int64_t now_ns;      /* wall clock: keys due before it have expired */
     /* One line for the user about what was ignored or lost. */
     void (*note)(void *ctx, const char *text);
@@ -18,9 +20,12 @@ struct etcd_conf {
 
 struct etcd_info {
     char version[16]; /* "3.4"; empty: not known */
-    uint64_t member_id, last_index, last_term;
+    uint64_t cluster_id, member_id, last_index, last_term;
     uint64_t users, roles;
     bool in_use; /* etcd is running on the directory */
+    bool has_v3_writes;  /* the log or the database shows some */
+    uint64_t learner_id; /* 0: there is no learner */
+    struct buf members;  /* as from members_describe. The caller frees it */
 };
 
 /* OUT is as from load_finish, without members: load_result_fini. Its index, and the oldest one in

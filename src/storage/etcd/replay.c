@@ -22,6 +22,9 @@ enum {
     REFRESH = 17,
 };
 
+/* Fields of the envelope of 3.x. */
+enum { V3_PUT = 4, V3_DELETE = 5, V3_TRANSACTION = 6 };
+
 /* What STORE did with an index of its own: the other store gets the same. */
 static void record_change(struct etcd_store *s, const struct store *store,
                           const struct store_result *r, int64_t now_ns)
@@ -120,13 +123,15 @@ static void replay_write(struct etcd_store *s, const struct protobuf *r, enum op
 }
 
 /* A request as 2.x writes it, or, of 3.x, one in an envelope for all kinds of requests. Those of
- * the v3 API are ignored. */
+ * the v3 API are only noted. */
 static bool replay_request(struct etcd_store *s, struct span data, int64_t now_ns)
 {
     struct protobuf r;
     enum op_verb verb;
     if (!protobuf_read(data, &r))
         return false;
+    if (!r.has[METHOD] && (r.has[V3_PUT] || r.has[V3_DELETE] || r.has[V3_TRANSACTION]))
+        s->has_v3_writes = true;
     for (int envelopes = 0; envelopes < 2 && r.has[METHOD]; envelopes++) {
         if (read_verb(r.bytes[METHOD], &verb)) {
             replay_write(s, &r, verb, now_ns);

@@ -13,7 +13,7 @@ static int refuse(struct snapshot_file *s, const char *path, const char *why, st
 
 int snapshot_file_open(struct snapshot_file *s, const char *path, struct err *e)
 {
-    struct protobuf outer, inner, about;
+    struct protobuf outer, inner, about, members;
     *s = (struct snapshot_file){.last_index = 0};
     int rv = mapped_file_open(&s->file, path, e);
     if (rv != 0)
@@ -26,7 +26,7 @@ int snapshot_file_open(struct snapshot_file *s, const char *path, struct err *e)
     if (crc32c(0, outer.bytes[2].ptr, outer.bytes[2].len) != outer.number[1])
         return refuse(s, path, "wrong checksum", e);
     if (!protobuf_read(outer.bytes[2], &inner) || !protobuf_read(inner.bytes[2], &about) ||
-        about.number[2] > LIMIT_ETCD_INDEX || about.number[3] > LIMIT_ETCD_INDEX)
+        !protobuf_read(about.bytes[1], &members) || about.number[2] > LIMIT_ETCD_INDEX || about.number[3] > LIMIT_ETCD_INDEX)
         return refuse(s, path, "not a snapshot of etcd", e);
     struct buf why = {0};
     bool valid = gojson_check(inner.bytes[1], &why);
@@ -36,6 +36,7 @@ int snapshot_file_open(struct snapshot_file *s, const char *path, struct err *e)
     s->json = inner.bytes[1];
     s->last_index = about.number[2];
     s->last_term = about.number[3];
+    s->learner_id = members.number[2];
     return 0;
 }
 

@@ -10,6 +10,7 @@ struct snapshot_file {
     struct mapped_file file;
     struct span json; /* valid; borrows from the file */
     uint64_t last_index, last_term;
+    uint64_t learner_id; /* 0: none. etcd allows only one */
 };
 
 /* ERR_CORRUPT: it is empty, cut or damaged. */

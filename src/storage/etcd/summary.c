@@ -96,7 +96,7 @@ int summary_make(struct etcd_store *s, const struct etcd_conf *conf, struct etcd
     note_losses(s, &survey, conf);
     name_list_fini(&survey.damaged);
     buf_fini(&survey.path);
-    if (keys == 0 && info->users == 0 && info->roles == 0)
+    if (!conf->may_be_empty && keys == 0 && info->users == 0 && info->roles == 0)
         return err_set(e, ERR_NOT_FOUND, "%s has no v2 data; copse cannot serve v3 keys",
                        conf->dir);
     return 0;

@@ -142,7 +142,7 @@ def test_directories_of_etcd_are_named():
             make_etcd_dir(old, head)
             for words in (["serve", "--data-dir", old], ["serve", "--data-dir", old, "--wal-dir", top + "/w"], ["dump", old]):
                 done = subprocess.run([os.environ["COPSE"], *words], capture_output=True, text=True, timeout=PATIENCE_S, check=False)
-                advice = "%s belongs to etcd; run copse restore %s --data-dir NEW\n" % (old, old)
+                advice = "%s belongs to etcd; run copse restore --as-member %s --data-dir NEW\n" % (old, old)
                 assert done.returncode == 1 and advice in done.stderr, (words, done)
                 assert "damaged" not in done.stdout + done.stderr, (words, done)
             assert sorted(os.listdir(top)) == ["old%d.etcd" % j for j in range(i + 1)]

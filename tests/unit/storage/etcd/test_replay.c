@@ -117,6 +117,7 @@ TEST(members)
         ck_assert_int_eq(replay(s, 1, &change), 0);
         ck_assert_msg(store_index(s->keys) == changes[i].index, "change %zu: index %u", i,
                       (unsigned)store_index(s->keys));
+        ck_assert_uint_eq(s->learner_id, changes[i].index == 2 ? 2 : 0);
         buf_fini(&change);
     }
     write(s, "PUT", SPAN("/0/members/1/attributes"), 0);
