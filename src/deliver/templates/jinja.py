@@ -292,7 +292,7 @@ def explain(error: Exception, name: str) -> str:
     remark = "" if file == name else "; the mistake is in " + place
     missing = re.match(r"[Nn]o (filter|test) named '(.+?)'", reason)
     if missing and OF_ANSIBLE.fullmatch(missing[2]):
-        remark += "; the {} {} is Ansible's, and doc/from-etcd.md says what to write instead".format(*missing.groups())
+        remark += "; the {} {} is Ansible's, and doc/from-confd.md says what to write instead".format(*missing.groups())
     print("{}: {}: {}".format(place, type(error).__name__, reason), file=sys.stderr, flush=True)
     return "{} {}".format([line for file, line in places if file == name][-1], remark)
 
