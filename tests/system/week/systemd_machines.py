@@ -69,6 +69,6 @@ def run_steps(steps, hosts):
             step()
         except AssertionError:
             for host in hosts:
-                print("--- %s\n%s" % (host, attempt(ssh(host, "journalctl -n 25 -u 'copse*' -u nginx -u app -u prometheus")).stdout))
+                print("--- %s\n%s" % (host, attempt(ssh(host, "journalctl -n 25 -u 'copse*' -u nginx -u app -u prometheus -u etcd -u patroni")).stdout))
             raise
         print("ok   %s (%.0f s)" % (step.__name__, time.monotonic() - begin))
