@@ -3,6 +3,7 @@ import os
 import pathlib
 import re
 
+from lib.procedure import procedures_of
 from system.week.systemd_machines import MEMBERS, all_members_are_up, eventually, on, reboot, run_steps, sh, sign_in, write
 
 INSTALL_OLD = """cp /mnt/old/copse /usr/local/bin/ && cp -r /mnt/old/lib/. /usr/local/lib/ && ldconfig
@@ -42,10 +43,11 @@ def arrives(text):
 
 def upgrade(host):
     manual = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "upgrade.md").read_text(encoding="utf-8")
-    lines = re.findall(r"^    (ssh HOST (?:.*\\\n)*.*)", manual.split("\n## ")[0], re.M)
+    commands = "".join(block.command for step in procedures_of(manual)["upgrade"] for block in step.blocks)
+    lines = re.findall(r"^ssh %s (.*)" % ("10.0.0.1" if host in MEMBERS else "web1"), commands, re.M)
     assert lines
     for line in lines:
-        sh(line.replace("HOST", host))
+        sh("ssh %s %s" % (host, line))
 
 
 def runs_the_new_program(host, unit):

@@ -1,0 +1,175 @@
+"""The procedures of doc/security.md. Those that enable something leave it enabled, so later procedures meet it."""
+import contextlib
+import copy
+import dataclasses
+import json
+import pathlib
+
+from system.procedures.site import MACHINE
+from system.procedures.steps import Steps, procedure
+from system.week.systemd_machines import attempt, eventually, on, sh, ssh
+
+NO_CERTIFICATES = "if the members have no certificates yet"
+
+
+def has_tls(url):
+    return url.startswith("https:")
+
+
+def with_tls(url):
+    return url.replace("http:", "https:")
+
+
+def has_certificates(site):
+    return has_tls(site.members[0].peer_url) or has_tls(site.members[0].client_url)
+
+
+def certificates_of(site):
+    return "prod" if site.kind == "init" else "certs"
+
+
+@contextlib.contextmanager
+def clients_keep_running(site):
+    """The units would restart a registration or a locked job that has ended, and hide that."""
+    def runs():
+        return on(MACHINE, "systemctl show -P InvocationID copse-pull@web copse-register@web job")
+
+    site.check_clients()
+    before = runs()
+    yield
+    site.check_clients()
+    assert runs() == before, "a client has ended"
+
+
+def one_at_a_time(site, steps, *numbers):
+    for member in site.random.sample(site.members, len(site.members)):
+        steps.cast(m1=member)
+        steps.type(*numbers)
+
+
+# ---- accounts ----
+
+@procedure("enable-authentication", when=lambda site: not site.accounts)
+def enable_authentication(site, steps):
+    steps.cast(texts={"--write /locks/job": "--write /locks/job --write /written"})
+    steps.type(1, 2, 3)
+    with clients_keep_running(site):
+        steps.type(4, 5, 6, 7)
+    site.accounts = True
+
+
+@procedure("change-password", when=lambda site: site.accounts)
+def change_password(site, steps):
+    old = on(MACHINE, "cat /etc/copse/password").strip()
+    with clients_keep_running(site):
+        steps.type()
+    assert "Insufficient credentials" in attempt("COPSE_PASSWORD_FILE= copse -u web1:%s get /web" % old).stdout
+
+
+# ---- TLS ----
+
+def certify(site, member):
+    """Gives a new or moved member of a cluster with plain settings its certificate."""
+    hosts = {m.name: m.host for m in [*site.members, member]}
+    known = ["%s=%s\n" % (name, host) for name, host in hosts.items() if pathlib.Path("certs", name).exists()]
+    pathlib.Path("certs/admin/members").write_text("".join(known), encoding="ascii")
+    sh("copse init certs " + ("--renew" if pathlib.Path("certs", member.name).exists() else member.name + "=" + member.host))
+    alone = copy.copy(site)
+    alone.members = [member]
+    with Steps(alone, "make-certificates") as steps:
+        steps.skip(1)
+        steps.type(2)
+
+
+def make_certificates(site, steps):
+    steps.type()
+    site.equip.append(lambda member: certify(site, member))
+
+
+def copy_settings(site, member, prefix):
+    """From now on, new members get the files that MEMBER has in the variables that begin with PREFIX."""
+    lines = on(member.host, "grep -E '^%s(CERT|KEY|TRUSTED_CA)_FILE=' /etc/default/copse" % prefix)
+    site.equip.append(lambda new: on(new.host, "echo '%s' >>/etc/default/copse" % lines.strip()))
+
+
+@procedure("peer-tls", when=lambda site: not has_tls(site.members[0].peer_url))
+def peer_tls(site, steps):
+    steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site), "with three or more members": len(site.members) >= 3})
+    steps.follow(1, make_certificates)
+    one_at_a_time(site, steps, 2, 3)
+    site.members = [dataclasses.replace(m, peer_url=with_tls(m.peer_url)) for m in site.members]
+    one_at_a_time(site, steps, 4, 5, 6, 7)
+    assert "".join(steps.type(8).values()).count("peerURLs=https://") == len(site.members)
+    for member in site.members:
+        assert attempt("curl -fsSk %s/members" % member.peer_url).returncode != 0, "a stranger reaches the peer port"
+    copy_settings(site, site.members[0], "COPSE_PEER_")
+
+
+@procedure("client-tls", when=lambda site: not has_tls(site.members[0].client_url))
+def client_tls(site, steps):
+    plain_urls = [m.client_url for m in site.members]
+    steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site)})
+    steps.follow(1, make_certificates)
+    steps.type(2, 3)
+    site.members = [dataclasses.replace(m, client_url=with_tls(m.client_url)) for m in site.members]
+    one_at_a_time(site, steps, 4, 5)
+    site.check_clients()
+    steps.type(6)
+    one_at_a_time(site, steps, 7, 8)
+    steps.type(9)
+    for url in plain_urls:
+        assert attempt("curl -fsS %s/version" % url).returncode != 0, url + " is still served"
+    copy_settings(site, site.members[0], "COPSE_")
+
+
+def served_certificate(member):
+    url = member.client_url if has_tls(member.client_url) else member.peer_url
+    return sh("openssl s_client -connect %s 2>/dev/null | openssl x509" % url.removeprefix("https://"))
+
+
+def check_that_members_serve_their_files(site, before):
+    for member in site.members:
+        served = served_certificate(member)
+        assert served == sh("openssl x509 -in %s/%s/cert.pem" % (certificates_of(site), member.name)) and served not in before, member
+
+
+@procedure("renew-certificates", when=has_certificates)
+def renew_certificates(site, steps):
+    before = list(map(served_certificate, site.members))
+    steps.cast(texts={"prod": certificates_of(site)})
+    with clients_keep_running(site):
+        steps.type()
+    check_that_members_serve_their_files(site, before)
+
+
+@procedure("change-ca", when=has_certificates)
+def change_ca(site, steps):
+    before, old_ca = list(map(served_certificate, site.members)), sh("cat %s/ca.pem" % certificates_of(site))
+    steps.cast(texts={"prod": certificates_of(site)})
+    with clients_keep_running(site):
+        steps.type(1, 2, 3, 4, 5)
+    one_at_a_time(site, steps, 6, 7)
+    check_that_members_serve_their_files(site, before)
+    for host in MACHINE, *(m.host for m in site.members):
+        trusted = on(host, "cat /etc/copse/ca.pem")
+        assert trusted.count("BEGIN CERTIFICATE") == 1 and trusted != old_ca, host
+
+
+# ---- a reverse proxy ----
+
+@procedure("nginx")
+def nginx(site, steps):
+    """Tries what each line of the configuration is there for."""
+    member = site.random.choice(site.members)
+    steps.cast(m1=member)
+    steps.type()
+    account = " -u root:" + sh('cat "$COPSE_PASSWORD_FILE"').strip() if site.accounts else ""
+    curl = "curl -fsS%s http://127.0.0.1:8080/copse/v2/" % account
+    large = "head -c 2000000 /dev/zero | tr '\\0' x | %skeys/large -X PUT --data-urlencode value@- -o /dev/null" % curl
+    on(member.host, large + " && %skeys/large -X DELETE -o /dev/null" % curl)
+    assert json.loads(on(member.host, curl + "txn -H 'Origin: http://127.0.0.1:8080' -d '{}'"))["succeeded"]
+    on(member.host, "rm -f head status; (%skeys/never?wait=true -D head; echo $? >status) >/dev/null 2>&1 &" % curl)
+    eventually(ssh(member.host, "grep ' 200 ' head"))
+    on(member.host, "systemctl restart copse")
+    eventually(ssh(member.host, "grep -x '[1-9][0-9]*' status"))
+    on(member.host, "systemctl stop nginx")
