@@ -2,6 +2,7 @@
 import contextlib
 import http.server
 import socket
+import ssl
 import threading
 
 
@@ -71,13 +72,19 @@ class Request(http.server.BaseHTTPRequestHandler):
 
 
 class Mock(Listener):
-    """An HTTP server. ANSWER, or the method of a subclass, gets each Request."""
+    """An HTTP server. ANSWER, or the method of a subclass, gets each Request. With TLS, the files of a certificate and its key, it
+    serves https."""
     keeps_connections, reads_bodies = False, True
 
-    def __init__(self, answer=None, port=0):
+    def __init__(self, answer=None, port=0, tls=None):
         self.answer = answer or self.answer
+        self.tls_context = tls and ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        if tls:
+            self.tls_context.load_cert_chain(*tls)
         super().__init__(port)
+        self.url = self.url.replace("http", "https") if tls else self.url
 
     def serve(self, connection):
-        Request(connection, None, self)
-        connection.shutdown(socket.SHUT_WR)  # with unread bytes, the close alone would be a reset
+        with self.tls_context.wrap_socket(connection, server_side=True) if self.tls_context else contextlib.nullcontext(connection) as s:
+            Request(s, None, self)
+            s.shutdown(socket.SHUT_WR)  # with unread bytes, the close alone would be a reset

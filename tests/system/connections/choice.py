@@ -5,7 +5,6 @@ import contextlib
 import json
 import os
 import socket
-import ssl
 import subprocess
 import sys
 import tempfile
@@ -26,18 +25,10 @@ class Server(Mock):
     """Advertises self.urls. STATUS replaces all responses, and self.location those to writes. With the directory CERTS it speaks TLS."""
 
     def __init__(self, status=None, quorum=True, cluster="c1", certs=None):
-        self.status, self.location, self.context = status, None, None
+        self.status, self.location = status, None
         self.head = [("X-Etcd-Cluster-Id", cluster)] + ([] if quorum else [("X-Copse-Quorum", "false")])
         self.urls, self.seen, self.has_seen_password = [], [], False
-        if certs:
-            self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-            self.context.load_cert_chain(certs + "/server.pem", certs + "/server-key.pem")
-        super().__init__()
-        self.url = self.url.replace("http", "https") if certs else self.url
-
-    def serve(self, connection):
-        with self.context.wrap_socket(connection, server_side=True) if self.context else connection as wrapped:
-            super().serve(wrapped)
+        super().__init__(tls=certs and (certs + "/server.pem", certs + "/server-key.pem"))
 
     def answer(self, request):
         self.seen.append("%s %s" % (request.command, request.path.partition("?")[0]))

@@ -5,7 +5,6 @@ own, with a name server on port 53; skipped where none can be made. Standard lib
 src/copse. With ETCDCTL=PROGRAM that one instead, to see that the expectations are its own."""
 import os
 import shutil
-import ssl
 import subprocess
 import sys
 import tempfile
@@ -18,18 +17,6 @@ from lib.harness import Skipped
 from lib.own_network import NameServer, own_network
 
 CLIENT = os.environ.get("ETCDCTL") or os.path.abspath(os.environ.get("COPSE", "src/copse"))
-
-
-class TlsMock(MockMember):
-    def __init__(self, scratch, name):
-        self.context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        self.context.load_cert_chain("%s/%s/server.pem" % (scratch, name), "%s/%s/server-key.pem" % (scratch, name))
-        super().__init__()
-        self.url = self.url.replace("http:", "https:")
-
-    def serve(self, connection):
-        with self.context.wrap_socket(connection, server_side=True) as secured:
-            super().serve(secured)
 
 
 def run(*words, **variables):
@@ -56,7 +43,7 @@ def test_discovered_over_tls(scratch, names):
     authority = certificates(scratch)
     for name, options, good in (("domain", [], True), ("host", [], False), ("host", ["--insecure-discovery"], True),
                                 ("domain", ["--insecure-discovery"], False)):
-        with TlsMock(scratch, name) as server:
+        with MockMember(tls=("%s/%s/server.pem" % (scratch, name), "%s/%s/server-key.pem" % (scratch, name))) as server:
             names.records = {"_etcd-client-ssl._tcp.example.test": [(server.port, "m1.example.test")]}
             got = run("--no-sync", "--ca-file", authority, "--discovery-srv", "example.test", *options, "get", "/k")
             assert (got.returncode == 0 and got.stdout == "v\n") == good, (name, options, got)

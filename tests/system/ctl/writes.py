@@ -45,10 +45,10 @@ class MockMember(Mock):
     none: the connection is closed. FIRST is another response for the first change."""
     keeps_connections = True
 
-    def __init__(self, response=None, seen=None, first=None):
+    def __init__(self, response=None, seen=None, first=None, tls=None):
         self.response, self.early_responses = response, iter([first] if first else [])
         self.seen, self.gets = [] if seen is None else seen, []
-        super().__init__()
+        super().__init__(tls=tls)
 
     def get(self, path):
         self.gets.append(path)
