@@ -2,6 +2,7 @@
 # suites: address
 """Another cluster answers at a member's address. Clients and proxies stay with their own cluster, until it is gone."""
 import contextlib
+import json
 import os
 import shutil
 import sys
@@ -44,12 +45,22 @@ def first_asked(g, proxy):
 
 
 def meet_stranger(m, *words):
-    """Repeats a command until chance takes it to the stranger. Returns its status and output."""
+    """Repeats a command until chance takes it to the stranger. Returns its status and output. The client would stay with M, so it is
+    given a further member, which lists the others and then is too busy."""
+    def answer(request):
+        if request.path == "/v2/members":
+            members = [*listing.json["members"], {"id": "1", "clientURLs": [busy.url]}]
+            request.reply(200, json.dumps({"members": members}), ("X-Etcd-Cluster-Id", listing.headers["X-Etcd-Cluster-Id"]))
+        else:
+            request.reply(503, "too many connections\n")
+
     def attempt():
-        code, text = copse("--endpoints", m.url, *words)
+        code, text = copse("--endpoints", busy.url, *words)
         assert SKIPPED in text or (code, text) == (0, "real\n"), text
         return SKIPPED in text and (code, text)
-    return wait_for(attempt, "the client never asks the stranger", pause_s=0.01)
+    listing = m.ask("GET", "/v2/members")
+    with Mock(answer) as busy:
+        return wait_for(attempt, "the client never asks the stranger", pause_s=0.01)
 
 
 def answer_as_old_stranger(request):
