@@ -15,7 +15,7 @@ import tempfile
 
 from lib.background import Background
 from lib.harness import Skipped, needs, run, wait_for
-from lib.member import PATIENT, Member, Proxy, environment
+from lib.member import PATIENT, Member, Proxy, environment, free_url
 from lib.mock import Mock
 from lib.own_network import own_network
 from lib.relay import Relay
@@ -109,7 +109,10 @@ class Row(contextlib.ExitStack):
         members = [{"id": n, "name": "m%d" % n, "peerURLs": [], "clientURLs": [url]} for n, url in enumerate(urls, 1)]
         peer = self.enter_context(Mock(lambda request: request.reply(200, json.dumps(members), ("X-Etcd-Cluster-Id", "c1"))))
         members[0]["peerURLs"] = [peer.url]
-        proxy = self.member(Proxy).launch("m1=" + peer.url, **self.variables)
+        proxy = self.member(Proxy)
+        if any(flag in self.flags for flag in ("--cert-file", "--auto-tls")):
+            proxy.flags += ["--listen-client-urls", "%s,%s" % (proxy.url, free_url().replace("http", "https"))]
+        proxy.launch("m1=" + peer.url, **self.variables)
         wait_for(lambda: (proxy.read("/v2/config/local/proxy") or {}).get("endpoints"), "the proxy finds no member")
         return proxy
 
