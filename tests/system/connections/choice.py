@@ -107,7 +107,7 @@ def test_the_given_address_is_used_if_no_advertised_one_answers(top):
 def test_commands_that_last_spread_over_the_members(top):
     with Server() as given, Server() as other, Server(503) as stopped:
         given.urls = [given.url, other.url, stopped.url]
-        for words, request in ("lock /k -- true", "POST /v2/leases"), ("get --wait 1m /k", "GET /v2/keys"):
+        for words, request in ("lock /k -- true", "POST /v2/leases"), ("get --wait 1m /k", "GET /v2/keys"), ("watch /k", "GET /v2/keys"):
             for server in other, given:
                 gets(server, request, lambda words=words: ask(top, [given.url], words))
         assert set(stopped.seen) <= {LISTING}, stopped.seen
