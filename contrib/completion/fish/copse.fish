@@ -2,6 +2,10 @@
 
 function __copse_complete
     set -l words (commandline -opc)
+    # fish has not expanded the tilde of ~/bin/copse or ~ann/bin/copse. These characters are safe to evaluate.
+    if set -l parts (string match -r -- '^(~[\w.-]*)(/.*)' $words[1])
+        set words[1] (eval echo $parts[2])$parts[3]
+    end
     set -l word (commandline -ct | string unescape)
     set -l lines ($words[1] __complete $words[2..] "$word" 2>/dev/null </dev/null)
     set -l option (string match -r -- '^-[^=]*=' "$word")

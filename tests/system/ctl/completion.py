@@ -17,6 +17,7 @@ SCRIPTS = os.path.join(os.environ["TOP_SRCDIR"], "contrib", "completion")
 # A line as it is typed, then | and what Tab adds. ASK is copse with the address of the server.
 LINES = r"""
 copse v|erify
+~/bin/copse v|erify
 copse updated|ir
 copse user rem|ove
 copse help rollb|ack
