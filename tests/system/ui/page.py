@@ -11,7 +11,7 @@ import socket
 import sys
 import threading
 
-from tab import Tab, fill, go, main, put, show_short_lived
+from tab import Tab, fill, go, look_at, main, put, show_short_lived
 from browser import CTRL
 
 from lib.harness import wait_for
@@ -20,16 +20,17 @@ from lib.member import Member
 
 def test_screens_fit():
     """All screens, light and dark, wide and narrow: nothing is wider than the window."""
-    with Member() as server:
+    name = "production_database_connection_settings_primary"  # with no place to break the line
+    with Member(name=name) as server:
+        assert server.ask("PUT", "/v2/history/" + name).status == 201
         fill(server)
+        put(server, "/%s/%s" % (name, name), "long")
         with Tab(server, "#/services/web/web1") as page:
-            for width, dark in ((1200, False), (1200, True), (390, False), (390, True)):
-                page.look(width, 700, dark)
-                for at, text in (("/services/web/web1", "10.0.0.1:80"), ("/services/web", "3 keys"), ("members", "1 of 1 member"),
-                                 ("metrics", "99th percentile"), ("new", "New key"), ("/", "services/")):
-                    go(page, at)
-                    page.wait_text(text)
-                    assert page.run("document.documentElement.scrollWidth") == width, (at, width)
+            for at, text in (("/services/web/web1", "10.0.0.1:80"), ("/services/web", "3 keys"), ("members", "1 of 1 member"),
+                             ("/" + name, "1 key"), ("metrics", "99th percentile"), ("new", "New key"), ("/", "services/")):
+                go(page, at)
+                page.wait_text(text)
+                look_at(page, "screen" + at.replace("/", "-"))
 
 
 def test_rows_follow_the_server():

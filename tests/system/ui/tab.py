@@ -71,11 +71,11 @@ def go(page, at):
 
 def look_at(page, name):
     """What is shown fits a wide and a narrow window. With PICTURES=DIR, saves screenshots there."""
-    for width, dark in (390, True), (1200, False):
+    for width, dark in (375, True), (320, True), (1200, False):
         page.look(width, dark=dark)
-        assert page.run("[...document.querySelectorAll('html, main, #panel, dialog')].every(e => e.scrollWidth <= e.clientWidth)"), (name, width)
         if "PICTURES" in os.environ:
             page.picture("%s/%s-%d.png" % (os.environ["PICTURES"], name, width))
+        assert page.run("[...document.querySelectorAll('html, main, #panel, dialog')].every(e => e.scrollWidth <= e.clientWidth)"), (name, width)
 
 
 def main(*tests_and_names):
