@@ -168,7 +168,7 @@ TEST(lack_of_memory_is_507_on_every_route)
         const char *target, *body;
     } writes[] = {
         {V2_M_PUT, "/v2/keys/a", "value=1"},
-        {V2_M_POST, "/v2/txn", "{}"},
+        {V2_M_POST, "/v2/txn", "{\"then\":[{\"action\":\"set\",\"key\":\"/a\"}]}"},
         {V2_M_POST, "/v2/leases/a", "ttl=5"},
         {V2_M_PUT, "/v2/auth/roles/r", "{\"role\":\"r\"}"},
         {V2_M_POST, "/new", ""},
