@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "base/thread.h"
 #include "cluster/engine/disk/startup.h"
 #include "cluster/engine/time/expiry.h"
 
@@ -582,11 +583,8 @@ int engine_start(struct engine **out, const struct engine_conf *conf, struct err
     int rv = startup_run(&startup, &fresh, err);
     if (rv == 0)
         rv = first_turn(e, fresh, err);
-    if (rv == 0 && !conf->stepped) {
-        rv = pthread_create(&e->thread, NULL, engine_main, e);
-        if (rv != 0)
-            rv = err_thread(err, rv, "the engine thread");
-    }
+    if (rv == 0 && !conf->stepped)
+        rv = thread_start(&e->thread, "engine", engine_main, e, err);
     if (rv != 0) {
         lineage_note_close(&e->lineage_note, &e->guard.own);
         engine_free(e);
