@@ -126,7 +126,7 @@ def test_the_level_rises_only_as_far_as_needed(old):
 
 
 def main():
-    for version in "0.1a", "0.1b", "1.2.0", NEWEST:
+    for version in "0.1a", "0.1b", "1.2.0", "1.3.0", NEWEST:
         tests = [test for test in cases() if version == "0.1b" or test is not test_the_level_rises_only_as_far_as_needed]
         if status := run(tests, jobs=4, args=[released_program(version)]):
             return status
