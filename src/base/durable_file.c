@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 int durable_file_close(int fd)
@@ -16,7 +17,12 @@ int durable_file_close(int fd)
 
 static int sync_parent(int dir, const char *path, struct err *e)
 {
-    const char *slash = strrchr(path, '/');
+    size_t end = strlen(path);
+
+    while (end > 1 && path[end - 1] == '/')
+        end--;
+
+    const char *slash = memrchr(path, '/', end);
     struct buf parent = {0};
 
     buf_span(&parent, slash != NULL ? span_make(path, (size_t)(slash - path) + 1) : SPAN("."));
@@ -61,6 +67,18 @@ int durable_file_replace(int dir, const char *path, struct span bytes, mode_t mo
         (void)unlinkat(dir, draft.ptr, 0); /* otherwise the next attempt removes it */
     buf_fini(&draft);
     return rc != 0 ? err_sys(e, -rc, "write %s", path) : sync_parent(dir, path, e);
+}
+
+int durable_file_make_directory(int dir, const char *path, mode_t mode, struct err *e)
+{
+    if (mkdirat(dir, path, mode) != 0)
+        return err_sys(e, errno, "create %s", path);
+
+    int rc = sync_parent(dir, path, e);
+
+    if (rc != 0) /* the next attempt would take it for durable */
+        (void)unlinkat(dir, path, AT_REMOVEDIR);
+    return rc;
 }
 
 int durable_file_remove(int dir, const char *path, struct err *e)

@@ -10,6 +10,9 @@
  * whole at any time. The umask applies to `mode`. */
 int durable_file_replace(int dir, const char *path, struct span bytes, mode_t mode,
                          struct err *e) CP_MUST_CHECK;
+/* Returns -EEXIST if something has that name already. The umask applies to `mode`. */
+int durable_file_make_directory(int dir, const char *path, mode_t mode,
+                                struct err *e) CP_MUST_CHECK;
 /* A file that is missing already is fine. */
 int durable_file_remove(int dir, const char *path, struct err *e) CP_MUST_CHECK;
 /* Syncs `fd`, and closes it in any case. Returns 0 or -errno. */

@@ -40,10 +40,11 @@ static int is_content(const struct dirent *entry)
 int folder_open(struct folder *f, const char *path, struct err *e)
 {
     struct dirent **entries;
+    int rc = durable_file_make_directory(AT_FDCWD, path, modes[FOLDER_PUBLIC], e);
 
-    *f = (struct folder){.path = path, .fd = -1, .is_created = mkdir(path, 0755) == 0};
-    if (!f->is_created && errno != EEXIST)
-        return err_sys(e, errno, "create %s", path);
+    *f = (struct folder){.path = path, .fd = -1, .is_created = rc == 0};
+    if (rc != 0 && rc != -EEXIST)
+        return rc;
     f->fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (f->fd < 0 || flock(f->fd, LOCK_EX) != 0)
         return err_sys(e, errno, "open %s", path);
@@ -116,11 +117,12 @@ static int write_one(int dir, const struct planned_file *file, struct err *e)
 
     if (!is_folder(file))
         return durable_file_replace(dir, file->name, buf_as_span(&file->content), mode, e);
-    if (mkdirat(dir, file->name, mode) == 0)
-        return 0;
-    if (errno == EEXIST)
-        return err_set(e, -EEXIST, "%s is in the way, and init overwrites nothing", file->name);
-    return err_sys(e, errno, "create %s", file->name);
+
+    int rc = durable_file_make_directory(dir, file->name, mode, e);
+
+    if (rc == -EEXIST)
+        return err_set(e, rc, "%s is in the way, and init overwrites nothing", file->name);
+    return rc;
 }
 
 static void remove_first(const struct folder *f, size_t n)
@@ -138,9 +140,8 @@ int folder_write(const struct folder *f, struct err *e)
     while (written < f->n && write_one(f->fd, &f->files[written], e) == 0)
         written++;
     umask(mask);
-    if (written < f->n) {
-        remove_first(f, written);
-        return err_wrap(e, "%s", f->path);
-    }
-    return fsync(f->fd) == 0 || errno == EINVAL ? 0 : err_sys(e, errno, "sync %s", f->path);
+    if (written == f->n)
+        return 0;
+    remove_first(f, written);
+    return err_wrap(e, "%s", f->path);
 }
