@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <unistd.h>
 
 #define NAME      "restore-id"
 #define ID_DIGITS 16
@@ -47,7 +46,7 @@ uint64_t founding_id_read(const char *data_dir)
 int founding_id_remove(const char *data_dir, struct err *e)
 {
     char *path = mem_printf("%s/member/" NAME, data_dir);
-    int rv = unlink(path) == 0 || errno == ENOENT ? 0 : err_sys(e, errno, "remove %s", path);
+    int rv = durable_file_remove(AT_FDCWD, path, e);
 
     mem_free(path);
     return rv;
