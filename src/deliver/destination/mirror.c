@@ -108,9 +108,11 @@ static int remove_surplus(struct mirror *m, struct mirror_end from, struct mirro
         return fail(m, errno);
     (void)fchmod(dir, S_IRWXU); /* if this fails and matters, the next step says so */
     rc = for_names(m, dir, -1, dir, remove_surplus);
+    /* A directory that holds the files of others stays, so the removal of ours must be synced. */
+    if (rc == 0 && unlinkat(to.dir, to.name, AT_REMOVEDIR) != 0 &&
+        (errno != ENOTEMPTY || fsync(dir) != 0))
+        rc = fail(m, errno);
     close(dir);
-    if (rc == 0 && unlinkat(to.dir, to.name, AT_REMOVEDIR) != 0 && errno != ENOTEMPTY)
-        return fail(m, errno);
     return rc;
 }
 
