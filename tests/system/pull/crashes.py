@@ -9,7 +9,6 @@ import os
 import signal
 import subprocess
 import sys
-import tempfile
 import threading
 
 from lib import forks
@@ -17,6 +16,7 @@ from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import PATIENT, environment, free_url
+from system.durable import fail_at_step
 from system.pull.machine import RELOAD, Machine, content
 
 
@@ -136,10 +136,10 @@ def test_no_reload_is_forgotten(library):
                 assert content(m.dest) in (old, new) or "--in-place" in how and content(m.dest) == {**old, **new}, done
                 if "step: " not in done.stderr:
                     break
-                assert done.returncode == (1 if error else -signal.SIGKILL) or "step: linkat" in done.stderr, done
+                assert done.returncode == (1 if error else -signal.SIGKILL) or "step: link " in done.stderr, done
                 m.pull(*options)
                 assert content(m.dest) == new and content(m.home / "reloaded") == b"%d\n" % step, done
-            assert "step: renameat2" in errors
+            assert "step: rename " in errors
 
 
 def test_file_system_without_exchange_and_links(library):
@@ -156,7 +156,5 @@ def test_file_system_without_exchange_and_links(library):
 
 
 if __name__ == "__main__":
-    with tempfile.TemporaryDirectory() as scratch:
-        built, source = scratch + "/fail_at_step.so", os.path.join(os.path.dirname(__file__), "fail_at_step.c")
-        subprocess.run(["cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", built, source], check=True)
+    with fail_at_step.compiled() as built:
         sys.exit(run(jobs=4, args=[built]))

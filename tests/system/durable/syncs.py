@@ -1,0 +1,201 @@
+#!/usr/bin/env python3
+# suites: quick
+"""Each way in which copse writes to the disk, under strace. disk.py and claims.py have the rules. errors.py runs the same cases
+with a disk that fails."""
+import os
+import sys
+
+from lib.cluster import FAST
+from lib.harness import run
+from lib.member import Member, copse
+from system.durable.bench import Bench
+from system.durable.system_calls import needs_tracing
+from system.pull.machine import Machine
+
+COPSE = os.environ["COPSE"]
+STATE = ".dest.copse/"
+
+
+# --- the server ---------------------------------------------------------------------------------
+
+def starts(*flags):
+    def life(m):
+        m.launch(None, *flags).logs("server.serving")
+        m.write()
+    return life
+
+
+def files_of(bench, pattern):
+    return sorted(str(path.relative_to(bench.home)) for path in bench.home.glob(pattern))
+
+
+def test_segments_and_snapshots(bench):
+    def fills_the_log(m):
+        m.launch(None, "--snapshot-count", "1").logs("server.serving")
+        m.logs("snapshot.taken")
+        for size in 2000, 10_000, 1_100_000:  # each needs a snapshot, and the last one needs the next segment
+            m.write(size)
+            m.logs("snapshot.taken index=%d " % m.last_entry)
+        m.logs("wal.purged")
+
+    m = bench.new_member()
+    bench.serve(fills_the_log, m)
+    bench.has_seen("founding", "write", "snapshot", "remove data/member/wal/0000000000000001-0000000000000001.wal",
+                   "push data/member/wal/0000000000000002.tmp")
+    newest = files_of(bench, "data/member/snap/*.jsonl")[-1]
+    os.truncate(bench.home / newest, 100)
+    bench.serve(starts(), m, doubts=[files_of(bench, "data/member/wal/*.wal")[-1], "data/member/wal"])
+    bench.has_seen("rename %s %s" % (newest, newest.replace(".jsonl", ".bad")))
+
+
+def test_votes(bench):
+    """Each of two members is the candidate once and the voter once: at the first election, and when the leader hands over."""
+    def life(m):
+        cluster = "data=%s,peer=%s" % (m.peer, peer.peer)
+        try:
+            peer.launch(cluster)
+            m.launch(cluster).until(m.is_healthy, "there is no leader")
+            m.write()
+            if not m.leads():
+                peer.stop()
+            else:
+                m.process.terminate()
+                m.process.wait()
+        finally:
+            peer.stop()
+
+    peer = bench.new_member(name="peer", member=Member)
+    bench.serve(life, bench.new_member())
+    bench.has_seen("founding", "vote", "own vote", "write", "rename data/member/restore-id.new data/member/restore-id")
+
+
+def test_installed_snapshot(bench):
+    """The log of a restored member begins with a snapshot, so a new member needs that snapshot."""
+    def life(m):
+        leader.start()
+        try:
+            m.launch("peer=%s,data=%s" % (leader.peer, m.peer), "--initial-cluster-state", "existing").logs("install.done")
+            m.until(m.is_healthy, "the new member does not catch up")
+        finally:
+            leader.kill()
+
+    leader, m = bench.new_member(*FAST, name="peer", member=Member), bench.new_member(*FAST)
+    with Member() as old:
+        old.ctl("backup", str(bench.top / "backup"))
+    status, text = copse("restore", str(bench.top / "backup"), "--data-dir", leader.data, "--name", "peer", "--initial-advertise-peer-urls", leader.peer)
+    assert status == 0, text
+    with leader:
+        leader.ctl("member", "add", "data", m.peer)
+    bench.serve(life, m)
+    bench.has_seen("snapshot", "entry")
+    bench.serve(starts("--force-new-cluster"), m)
+    bench.serve(starts(), m, doubts=["data/member/snap"])
+    bench.has_seen("rename data/member/forced.new data/member/forced", "remove data/member/forced")
+
+
+def test_other_files_of_a_member(bench):
+    m = bench.new_member("--wal-dir", "wal-dir", "--url-file", "url", "--audit-log", "audit.log", "--peer-auto-tls")
+    m.peer = m.peer.replace("http:", "https:")
+    (bench.home / "data/member").mkdir(parents=True)
+    (bench.home / "data/member/restore-id").write_text("0123456789abcdef\n", encoding="ascii")
+    bench.serve(starts(), m)
+    bench.has_seen("link wal-dir data/member/wal", "remove data/member/restore-id", "rename url.new url", "create data/fixtures/peer/key.pem.new")
+
+
+# --- commands -----------------------------------------------------------------------------------
+
+def test_backup_and_restore(bench):
+    with Member() as m:
+        m.put("/a")
+        bench.run(*m.ctl_words("backup", "backup.jsonl"))
+        bench.run(COPSE, "backup", "--data-dir", m.data, "--backup-dir", "copies/one", "--backup-wal-dir", "copies/log")
+    bench.run(COPSE, "restore", "backup.jsonl", "--data-dir", "restored")
+    bench.has_seen("rename backup.jsonl.part backup.jsonl", "rename copies/one/member.part copies/one/member", "remove copies/log/log.part",
+                   "rename restored/member.part restored/member")
+
+
+def test_init(bench):
+    bench.run(COPSE, "init", "cluster", "m1=127.0.0.1")
+    bench.run(COPSE, "init", "cluster", "m2=127.0.0.2")
+    bench.run(COPSE, "init", "--renew", "cluster")
+    bench.has_seen("create cluster", "create cluster/m2", "create cluster/admin/ca-key.pem.new")
+
+
+def test_index_file(bench):
+    with Member() as m:
+        for value in "12":
+            m.put("/w/" + value, value)
+        (bench.home / "index").write_text("%d %s\n" % (m.index() - 2, m.ask("GET", "/v2/keys/").headers["X-Etcd-Cluster-Id"]), encoding="ascii")
+        bench.run(*m.ctl_words("exec-watch", "-r", "--index-file", "index", "/w", "--", "sh", "-c", "exit $((ETCD_WATCH_VALUE - 1))"), status=1)
+    bench.has_seen("rename index.new index")
+
+
+# --- pull ---------------------------------------------------------------------------------------
+
+def tree_of(value):
+    return {"a": value, "same": "1", "d": {"b": value}, value: {"c": "1"}}
+
+
+def puller(bench, m, *options):
+    def pull(content, *more, **how):
+        m.replace(content)
+        bench.run(*m.ctl_words("pull", "--reload", ":", *options, *more, "/web", "dest"), **how)
+    return pull
+
+
+def changes(pull, content_of):
+    """A first content that its check refuses, one that stays, and the same for a change."""
+    pull(content_of("bad"), "--check", "false", status=6)
+    pull(content_of("one"))
+    pull(content_of("two"), "--check", ":")
+    pull(content_of("bad"), "--check", "false", status=6)
+
+
+def test_pull_of_a_file(bench):
+    health = "--bake", "0", "--health", "! grep -q bad dest"
+    with Machine() as m:
+        pull = puller(bench, m)
+        changes(pull, str)
+        pull("three", *health)
+        pull("bad", *health, status=6)
+        pull("four", "--check", "echo >>{}")
+    bench.has_seen(*(call.replace("~/", STATE) for call in (
+        "rename ~/new/dest dest", "rename ~/old dest", "rename dest ~/new/dest", "write ~/marks", "rename ~/candidate ~/way-back",
+        "rename ~/rights.new ~/rights", "remove ~/way-back")))
+
+
+def test_pull_goes_back_to_no_file(bench):
+    with Machine() as m:
+        puller(bench, m)("bad", "--bake", "0", "--health", "! test -e dest", status=6)
+    bench.has_seen("rename dest %snew/dest" % STATE)
+
+
+def test_pull_of_a_directory(bench):
+    with Machine() as m:
+        pull = puller(bench, m)
+        changes(pull, tree_of)
+        pull(tree_of("bad"), "--check", "echo >>dest/same; false", status=6)
+        pull(tree_of("three"), "--check", "echo >>{}/d/b")
+    bench.has_seen("rename %snew/dest dest" % STATE, "create dest/same")
+
+
+def test_pull_in_place(bench):
+    with Machine() as m:
+        pull = puller(bench, m, "--in-place")
+        changes(pull, tree_of)
+        pull(tree_of("three"), options=("-e", "inject=linkat:error=EPERM"))
+        pull(tree_of("bad"), "--check", "mkdir dest/bad/foreign; false", status=6)
+    bench.has_seen("remove dest/one/c", "create %sold" % STATE, "rename dest/.copse-draft dest/a", "remove dest/bad/c")
+
+
+def test_pull_of_live_inputs(bench):
+    with Machine() as m:
+        for value in "12":
+            m.store({"a": value}, "/pool")
+            puller(bench, m)({"v": "1"}, "--live", "pool=/pool", "--format", "json", "--bake", "0", "--health", ":")
+    bench.has_seen("rename %slive.new %slive" % (STATE, STATE))
+
+
+if __name__ == "__main__":
+    needs_tracing()
+    sys.exit(run(jobs=4, each=Bench))
