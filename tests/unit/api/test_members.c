@@ -125,13 +125,13 @@ TEST(members, .times = CP_COUNT(rows))
 /* ---- --strict-reconfig-check ---- */
 
 struct streams {
-    uint64_t up_s[3]; /* of the members 1, 2, 3; this one is none of them */
+    uint64_t up_s[4]; /* of the members 1 to 4; this one is none of them */
 };
 
 static uint64_t connected_ns(void *peers, uint64_t id)
 {
     const struct streams *s = peers;
-    return id >= 1 && id <= 3 ? s->up_s[id - 1] * (uint64_t)NS_PER_S : 0;
+    return id >= 1 && id <= 4 ? s->up_s[id - 1] * (uint64_t)NS_PER_S : 0;
 }
 
 /* Members 1 to N beside this one; those below STARTED have a name. */
@@ -178,6 +178,14 @@ static const struct {
      V2_M_DELETE,
      "/v2/members/1",
      204},
+    {"add while half of four have not started", 3, 1, {{9, 9, 9}}, V2_M_POST, "/v2/members", 500},
+    {"add while one of four has not started", 3, 2, {{9, 9, 9}}, V2_M_POST, "/v2/members", 201},
+    {"add while one of two has not started", 1, 0, {{9}}, V2_M_POST, "/v2/members", 500},
+    {"leaves half of two started", 2, 1, {{9, 9}}, V2_M_DELETE, "/v2/members/1", 500},
+    {"leaves half of four started", 4, 2, {{9, 9, 9, 9}}, V2_M_DELETE, "/v2/members/1", 500},
+    {"leaves three of four started", 4, 3, {{9, 9, 9, 9}}, V2_M_DELETE, "/v2/members/1", 204},
+    {"leaves half of four connected", 4, 4, {{9, 9}}, V2_M_DELETE, "/v2/members/1", 500},
+    {"leaves three of four connected", 4, 4, {{9, 9, 9}}, V2_M_DELETE, "/v2/members/1", 204},
     {"most have not started", 3, 0, {{0}}, V2_M_DELETE, "/v2/members/1", 500},
     {"nobody of that id", 2, 2, {{9, 9}}, V2_M_DELETE, "/v2/members/77", 404},
 };
