@@ -263,7 +263,12 @@ static void check_end(struct world *w, struct host *h)
         WORLD_ASSERT(w, world_has_tree(w, h) && world_seems_current(w, h));
         WORLD_ASSERT(w, h->parsed.index >= h->seen_index && h->parsed.fails_since == 0);
     } else {
-        WORLD_ASSERT(w, h->parsed.state == REPORT_FAILED && h->parsed.error[0] != '\0');
+        /* A canary that cannot go back counts as trying while it attempts the newest version. */
+        bool is_failed_canary =
+            h->parsed.state == REPORT_TRYING && h->parsed.trial.step == REPORT_STEP_FAILED;
+
+        WORLD_ASSERT(w, h->parsed.state == REPORT_FAILED || is_failed_canary);
+        WORLD_ASSERT(w, h->parsed.error[0] != '\0');
         WORLD_ASSERT(w, h->parsed.fails_since != 0);
     }
     /* A machine that was never sick by itself has healed, unless it began with a bad change. */
@@ -302,6 +307,15 @@ static void run_fleet(struct world *w)
     WORLD_ASSERT(w, is_all(w, has_fix));
     for (unsigned i = 0; i < w->hosts_count; i++)
         host_fini(&w->hosts[i]);
+}
+
+TEST(fleet_that_ends_during_the_attempt_of_a_failed_canary)
+{
+    struct world *w = mem_alloc(sizeof(*w));
+
+    *w = (struct world){.seed = 4650, .random = 4650, .now_ms = 1000};
+    run_fleet(w);
+    mem_free(w);
 }
 
 TEST(fleets_stay_safe)
