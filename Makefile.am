@@ -7,6 +7,10 @@ AM_CPPFLAGS = -I$(top_srcdir)/src -I$(top_srcdir)/tests/lib -include config.h $(
 AM_CFLAGS = -std=gnu11 -pthread $(WARN_CFLAGS) $(HARD_CFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 AM_LDFLAGS = -pthread $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 
+# A copy of a build directory would build and test the sources of the original.
+$(if $(subst $(realpath .),,$(or $(realpath $(abs_top_builddir)),gone)), \
+	$(error this directory was configured as $(abs_top_builddir). Run ./bootstrap build, or configure an empty directory))
+
 bin_PROGRAMS =
 # $(call in_tree,PATTERNS): the files of the source tree that match, so that a new one needs no line here.
 in_tree = $(patsubst $(srcdir)/%,%,$(sort $(wildcard $(addprefix $(srcdir)/,$1))))
@@ -109,18 +113,19 @@ DISTCLEANFILES += $(test_folders:=.dirstamp)
 
 LOG_DRIVER = $(SHELL) $(top_srcdir)/tests/driver
 TEST_LOG_DRIVER = $(LOG_DRIVER)
-# A quick test that hangs ends within five minutes. 0 is no limit.
-test_limit_s = $(or $(TEST_LIMIT_S),$(if $(filter quick,$(SUITE)),285,0))
+# A test that hangs ends within five minutes in the quick suite, and within twenty in the others. 0 is no limit.
+test_limit_s = $(or $(TEST_LIMIT_S),$(if $(filter quick,$(SUITE)),285,1185))
 AM_LOG_DRIVER_FLAGS = --suite '@enable_sanitize@' --limit '$(test_limit_s)' --logs '$(TEST_LOGS)'
 AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 
 # --- comforts -----------------------------------------------------------------------------------
 
 # Builds and runs one test, or some of its cases: make one TEST=tests/system/api/txn.py CASES='a b'
-# For unit tests, TEST is a file or a folder.
+# For unit tests, TEST is a file or a directory. A script needs the programs of its directory, such as the simulators.
 one_file = $(filter tests/unit/%.c,$(TEST))
 one_program = $(filter $(TEST) $(TEST:/=)/test $(addsuffix test,$(dir $(one_file))),$(programs))
-one: src/copse$(EXEEXT)
+one_helpers = $(if $(one_program),,$(filter $(dir $(TEST))%,$(filter-out $(c_tests),$(programs))))
+one: src/copse$(EXEEXT) $(one_helpers)
 	@test -n '$(TEST)' || { echo "usage: make one TEST=tests/system/api/txn.py [CASES='NAME...']" >&2; exit 2; }
 	@test -z '$(one_program)' || $(MAKE) $(AM_MAKEFLAGS) '$(one_program)'
 	@$(AM_TESTS_ENVIRONMENT) TESTS_SUITE=all; PATH="$$PATH:/usr/sbin:$(test_servers)/bin:$(test_servers)/sbin"; \

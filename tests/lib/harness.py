@@ -38,10 +38,13 @@ def needs(*programs):
 
 
 def restore_signals():
-    """Whoever runs the tests may ignore these (a job in the background, nohup), which programs would inherit."""
+    """nohup and a job in the background ignore these signals, and the programs that a test starts would inherit that."""
     signal.signal(signal.SIGINT, signal.default_int_handler)
     for number in signal.SIGHUP, signal.SIGQUIT, signal.SIGTSTP:
         signal.signal(number, signal.SIG_DFL)
+
+
+restore_signals()
 
 
 def wait_for(condition, what, patience_s=PATIENCE_S, pause_s=None):

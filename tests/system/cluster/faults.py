@@ -3,8 +3,9 @@
 """Clusters of real processes under load: members killed, stopped, cut off and restarted. What was acknowledged must be
 there, and every register's history linearizable (tests/lib/linear.py).
 
-  COPSE=src/copse faults.py [--full] [--seed N] [NAME ...]
+  COPSE=src/copse faults.py [--more | --full] [--seed N] [NAME ...]
 
+--more: the cases that are not in the quick suite.
 --full: all of them and longer, and 20 kills of the leader with the time to the first acknowledged write. A NAME runs that
 test alone. Prints the seed and "N passed, N failed". Standard library only.
 """
@@ -29,7 +30,7 @@ from lib import harness
 from lib.client import Client, JSON
 from lib.cluster import Cluster, FAST
 from lib.compaction import compact_log
-from lib.harness import restore_signals, wait_for
+from lib.harness import wait_for
 from lib.linear import Op, is_linearizable
 from lib.member import Member
 from lib.ports import free_port
@@ -466,7 +467,7 @@ def test_leaders_are_killed(seed, full):
         under_load(c, seed, kill, 5 if full else 1, slice(1))
 
 
-QUICK = harness.cases()  # the cases below run only with --full, or by name
+QUICK = harness.cases()  # faults_more.test runs the cases below
 
 
 def test_five_are_cut_in_two(seed, full):
@@ -501,6 +502,9 @@ def test_without_quorum_nothing_is_written(seed, full):
         wait_ready(c)
 
 
+MORE = harness.cases()[len(QUICK):]  # the case below is too long for a suite, so it runs only with --full, or by name
+
+
 def test_time_to_write_again(seed, full):
     """20 kills of the leader with the defaults, under load: how long until a write that began after the kill is acknowledged.
     The times are figures, no test; what was acknowledged is one."""
@@ -521,9 +525,9 @@ def test_time_to_write_again(seed, full):
 
 
 def main():
-    restore_signals()
     p = argparse.ArgumentParser()
     p.add_argument("--full", action="store_true")
+    p.add_argument("--more", action="store_true")
     p.add_argument("--seed", type=int, default=random.randrange(1 << 32))
     p.add_argument("names", nargs="*")
     args = p.parse_args()
@@ -533,8 +537,8 @@ def main():
     # Under the thread sanitizer: the tool is a script, and upgrades_roll stops and starts members as the other does, under load.
     under_threads = [test for test in QUICK if test not in (test_the_tool_for_three_members, test_any_order_of_start_and_stop)]
     # Some side by side, since they mostly wait; figures want to be alone.
-    quick = QUICK if os.environ.get("COPSE_SANITIZE", "no") == "no" else under_threads
-    return harness.run(harness.cases() if args.full or args.names else quick, args.names, 1 if args.full else 3, (args.seed, args.full))
+    chosen = MORE if args.more else QUICK if os.environ.get("COPSE_SANITIZE", "no") == "no" else under_threads
+    return harness.run(harness.cases() if args.full or args.names else chosen, args.names, 1 if args.full else 3, (args.seed, args.full))
 
 
 if __name__ == "__main__":

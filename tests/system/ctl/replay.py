@@ -58,7 +58,6 @@ from urllib.parse import quote, urlsplit
 
 from lib import forks, quick_passwords
 from lib.client import Client, ERRORS
-from lib.harness import restore_signals
 from lib.member import Member
 from lib.mock import Mock
 from lib.plain_program import plain_program
@@ -529,7 +528,6 @@ def play_on_own(left, ctl, program, tally, verbose):
 
 
 def main():
-    restore_signals()
     ap = argparse.ArgumentParser()
     ap.add_argument("--copse", default=os.environ.get("COPSE", "src/copse"))
     ap.add_argument("--ctl")

@@ -12,7 +12,7 @@ import tempfile
 import time
 from urllib.parse import parse_qs, urlencode, urlsplit
 
-from lib.harness import restore_signals, run, wait_for
+from lib.harness import run, wait_for
 from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program
 
 from lib.member import Member
@@ -363,7 +363,6 @@ def test_reader_has_gone():
 
 
 def main(tests=None):
-    restore_signals()
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
         return 77

@@ -6,7 +6,7 @@ import pty
 import sys
 import termios
 
-from lib.harness import Skipped, check_names, restore_signals
+from lib.harness import Skipped, check_names
 from system.ctl.replay import DEAD
 
 WORDS = [os.environ["COPSE"], "--endpoints", DEAD, "-u", "someone", "get", "/k"]
@@ -75,7 +75,6 @@ def wrong(row):
 
 
 def main():
-    restore_signals()
     try:
         for fd in pty.openpty():
             os.close(fd)

@@ -8,7 +8,7 @@ import socket
 import sys
 
 from lib.background import Background, state_of
-from lib.harness import Skipped, restore_signals, run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
 
@@ -239,7 +239,6 @@ def test_lock_takes_times_with_units(m):
 
 
 if __name__ == "__main__":
-    restore_signals()
     Member.program = plain_program()
     with Member() as shared:
         status = run(jobs=12, args=(shared,))
