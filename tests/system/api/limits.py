@@ -379,5 +379,32 @@ def test_history():
         same(first_of(s, first), first, "no bound in bytes")
 
 
+def test_both_edges_of_the_event_history_after_a_restart():
+    """A watch gets exactly the event that it asks for, or error 401. It must never get a later one."""
+
+    def first_of(s, index):
+        answer = s.ask("GET", "/v2/keys/h?wait=true&waitIndex=%d" % index).json
+        return answer.get("errorCode") or answer["node"]["modifiedIndex"]
+
+    for has_snapshot, events in (False, 10), (True, 10), (True, 20):
+        with Member("--history-events", "10", "--snapshot-count", "20" if has_snapshot else "1000") as s:
+            while int(s.ask("PUT", "/v2/keys/h", "value=1").headers["X-Raft-Index"]) < 20:
+                pass
+            last = s.index()
+            if has_snapshot:
+                s.logs("snapshot.taken index=20 ")
+            s.kill()
+            s.start("--history-events", str(events))
+            oldest = max(last - 9, s.index() - events + 1)  # the start may use up an index
+            same([first_of(s, index) for index in (oldest - 1, oldest, last)], [401, oldest, last])
+            following = s.put("/h")
+            same(first_of(s, last + 1), following)
+
+
+def test_longest_lease():
+    with Member() as s:
+        same([s.ask("POST", "/v2/leases/%d" % ttl, "ttl=%d" % ttl).status for ttl in (0, 1, 86400, 86401)], [400, 201, 201, 400])
+
+
 if __name__ == "__main__":
     sys.exit(run())

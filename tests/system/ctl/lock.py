@@ -17,7 +17,7 @@ from lib import harness
 from lib.background import state_of
 from lib.cluster import Cluster
 from lib.forks import environment
-from lib.harness import restore_signals, wait_for
+from lib.harness import wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
 from lib.relay import Relay
@@ -128,6 +128,7 @@ def test_fenced_commands():
     with Bench() as b:
         b.holder(LONG)
         fence = "/lock@%d" % b.created()
+        assert b.ask("update", "/lock", "still held")[0] == 0
         for words, wanted in rows:
             got = b.ask(*words, fence=fence)
             assert got[:2] == wanted, (words, got)
@@ -436,6 +437,5 @@ def test_terminal_is_the_commands():
 
 
 if __name__ == "__main__":
-    restore_signals()
     Member.program = plain_program()
     sys.exit(harness.run(jobs=12))  # they wait for renewals

@@ -11,7 +11,7 @@ import subprocess
 import sys
 
 from lib.background import Background, state_of
-from lib.harness import Skipped, restore_signals, run, wait_for
+from lib.harness import Skipped, run, wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
 
@@ -214,6 +214,16 @@ def test_index_file_saved_by_an_editor():
             assert done.stdout == out and (out or "is no index file" in done.stderr), (text, done)
 
 
+def test_program_of_exec_watch_has_no_input_and_can_be_killed():
+    """A change whose program was killed has not been handled, so the next start runs the program for it again."""
+    with Member() as m:
+        m.put("/k", "1")
+        for _ in range(2):
+            done = m.ctl("exec-watch", "--index-file", m.dir + "/index", "/k", "--", "sh", "-c", "cat; echo $ETCD_WATCH_VALUE; kill -9 $$",
+                         input="not for the program", status=128 + signal.SIGKILL)
+            assert done.stdout == "1\n", done
+
+
 def test_guest_with_an_exact_pattern_can_watch():
     with Member() as m:
         m.put("/pub/a")
@@ -239,7 +249,6 @@ def test_lock_waits_until_a_full_server_has_room():
 
 
 if __name__ == "__main__":
-    restore_signals()
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     Member.program = plain_program()
     sys.exit(run(jobs=8))

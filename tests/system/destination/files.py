@@ -44,6 +44,15 @@ def test_braces_in_every_kind_of_quotes():
             assert done.stdout == "CHANGEME\n" * len(checks) and not name.exists() and not (m.home / "run").exists(), done
 
 
+def test_braces_for_a_path_with_each_ascii_character():
+    with Machine() as m:
+        m.store("value\n")
+        signs = [chr(code) for code in range(1, 128) if not chr(code).isalnum() and chr(code) != "/"]
+        for name in ["a%sa" % sign for sign in signs] + ["".join(signs)]:
+            done = m.ctl("pull", "--check", """cat {} "{}" '{}'; sh -c 'cat {}'""", "/web", str(m.home.parent / name))
+            assert done.stdout.startswith("value\n" * 4), (name, done)
+
+
 def test_check_that_saves_the_file_anew():
     anew = "cp -r dest copy; rm -r dest; mv copy dest"
     with Machine() as m:

@@ -63,6 +63,8 @@ def test_a_new_cluster(top):
         for purpose in "sslserver", "sslclient":
             subprocess.run("openssl verify -x509_strict -purpose %s -verify_%s -CAfile p/ca.pem p/%s/cert.pem" % (purpose, host, m),
                            shell=True, cwd=top, check=True, stdout=subprocess.DEVNULL)
+    text = subprocess.run("openssl x509 -in p/m1/cert.pem -noout -text", shell=True, cwd=top, capture_output=True, text=True, check=True).stdout
+    assert "CA:FALSE" in text and "Certificate Sign" not in text, text  # the key of a member must not make others
     assert lasts(top, "p/m1/cert.pem", 3652) and not lasts(top, "p/m1/cert.pem", 3654)
     init(top, "p", "--renew", "--days", "30")
     assert lasts(top, "p/m1/cert.pem", 29) and not lasts(top, "p/m1/cert.pem", 31) and lasts(top, "p/ca.pem", 3652)
@@ -198,11 +200,16 @@ def test_later_lines_of_env_see_the_endpoints(top):
 
 
 def test_odd_directories_are_quoted(top):
-    name = "it's $(a) b:c"
-    sign_in = next(line for line in init(top, name + "/", "a=h").stdout.splitlines() if "admin/env" in line)
-    done = subprocess.run(sign_in.replace("copse status", 'cd / && cat "$COPSE_PASSWORD_FILE" "$COPSE_CLIENT_CA_FILE"'), shell=True, cwd=top,
-                          capture_output=True, text=True, check=True)
-    assert done.stdout == contents(top)[name + "/admin/password"] + contents(top)[name + "/ca.pem"]
+    """Each character has a directory of its own, because one that needs quotes would hide all others."""
+    signs = [chr(code) for code in range(1, 128) if not chr(code).isalnum() and chr(code) not in "/="]  # = is for members
+    pathlib.Path(top, "a1a/admin").mkdir(parents=True)  # a pattern that is not quoted would find this
+    pathlib.Path(top, "a1a/admin/env").touch()
+    for name in ["it's $(a) b:c", "~", "a[1]a"] + ["a%sa" % sign for sign in signs]:
+        steps = forks.run([os.environ["COPSE"], "init", name + "/", "a=h"], environment(), cwd=top, text=False).stdout.decode()
+        sign_in = re.search(r"^  (\. .*?admin/env) && copse status", steps, re.M | re.S)[1]
+        done = subprocess.run(sign_in + ' && cd / && cat "$COPSE_PASSWORD_FILE" "$COPSE_CLIENT_CA_FILE"', shell=True, cwd=top,
+                              capture_output=True, check=False)
+        assert done.stdout == b"".join(pathlib.Path(top, name, file).read_bytes() for file in ("admin/password", "ca.pem")), (name, done)
 
 
 if __name__ == "__main__":

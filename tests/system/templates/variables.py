@@ -3,6 +3,8 @@
 """variables.py [TEST...] - what the readers of --format env get, and the variables of run."""
 import glob
 import json
+import os
+import string
 import subprocess
 import sys
 
@@ -12,7 +14,10 @@ from system.pull.machine import content
 
 ENV = "--typed", "--format", "env"
 FOR_ALL = ["", "plain", "a b", "it's", "ab$cd", "$2y$10$abc", 'say "hi"', "C:\\new\\table", "`id`", "a #b", "é", "1\n2", '{\n"a": 1}']
-NOT_FOR_DOTENV = ["it's $5", "'\"", "${HOME}", "a\\\\b", "end\\", "a\\\nb"]
+# Each sign alone, and where it can begin a word, an expansion or an escape.
+ASCII = [form.replace("?", chr(code)) for code in range(1, 128) if not chr(code).isalnum()
+         for form in ("?", "a?b", "?a:?/", "'?a?")] + [string.ascii_letters + string.digits]
+NOT_FOR_DOTENV = ASCII + ["it's $5", "'\"", "${HOME}", "a\\\\b", "end\\", "a\\\nb"]
 
 # Each prints the variables of the file `dest` as JSON, or ends with 77 if its library is missing.
 SYSTEMD = """import ctypes, json, sys
@@ -48,7 +53,8 @@ def test_sh_reads_every_value(r):
     show = "import json, os; print(json.dumps(dict(os.environ)))"
     assert_reads(r, "sh", ["sh", "-ac", '. ./dest; exec "$0" -c "$1"', sys.executable, show], FOR_ALL + NOT_FOR_DOTENV)
     r.store({"again.env": content(r.dest)})
-    assert r.typed("@/again.env") == r.typed("@/a.json")
+    again, first = r.typed("@/again.env"), r.typed("@/a.json")
+    assert again == first, [(first[name], again.get(name)) for name in first if first[name] != again.get(name)]
 
 
 def test_systemd_reads_every_value(r):
@@ -62,7 +68,15 @@ def test_dotenv_of_python_reads_common_values(r):
 
 
 def test_dotenv_of_node_reads_common_values(r):
-    assert_reads(r, "dotenv for Node", ["node", "-e", NODE_DOTENV], FOR_ALL)
+    modules = os.path.join(os.environ["TOP_SRCDIR"], "build/node/node_modules")  # from ./bootstrap check --all
+    assert_reads(r, "dotenv for Node", ["NODE_PATH=" + modules, "node", "-e", NODE_DOTENV], FOR_ALL)
+
+
+def test_no_name_begins_with_a_digit(r):
+    """A shell would take such a line for a command."""
+    for name in "0a", "9a":
+        r.store({"a.json": json.dumps({name: "1"})})
+        assert "cannot begin with a digit" in r.ctl("pull", *ENV, "@/a.json", "-", status=1).stderr
 
 
 def test_a_value_that_is_not_utf8_gets_a_warning_also_in_a_script(r):

@@ -410,6 +410,22 @@ TEST(reads_wait_for_what_they_ask, .times = CP_COUNT(ages))
     api_reply_fini(&out.reply);
 }
 
+/* A member that lags would show an old history, or take its own last state for that of the time. */
+static const char *const confirmed_targets[] = {"/v2/keys/a?at=2026-03-02T14:00:00Z",
+                                                "/v2/history/a?quorum=true"};
+
+TEST(reads_of_the_past_wait_for_a_majority, .times = CP_COUNT(confirmed_targets))
+{
+    struct api_request rq = {.method = V2_M_GET, .target = span_of(confirmed_targets[_i])};
+    struct api_result out;
+    make_tree();
+    engine.shared = true;
+    api_handle(&api, 3, &rq, &out);
+    ck_assert(out.outcome == API_READ && !out.read->any_state);
+    api_read_reply(&api, 3, &rq, &out.read, &out);
+    api_reply_fini(&out.reply);
+}
+
 static const struct {
     const char *query;
     int status; /* 0: it waits for TIMEOUT_S */

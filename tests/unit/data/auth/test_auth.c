@@ -164,6 +164,17 @@ TEST(throttle_at_its_limit)
     mem_free(t);
 }
 
+TEST(throttle_saves_up_no_tries)
+{
+    struct throttle *t = mem_alloc(sizeof(*t));
+
+    throttle_init(t, 3, 100);
+    ck_assert(take(t, SPAN("a"), 5000));
+    for (int i = 0; i < 4; i++)
+        ck_assert(take(t, SPAN("a"), 1000000) == (i < 3));
+    mem_free(t);
+}
+
 /* ---- guard ---- */
 
 struct crowd {
