@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "base/text_quote.h"
 #include "cli/watch/commands.h"
+#include "cli/watch/directory_check.h"
 #include "client/program/program.h"
 #include "cli/watch/index_file.h"
 #include "cli/watch/watch.h"
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -25,6 +27,47 @@ static const char **divide(const struct opts *o, const char **key)
     *key = o->args[key_at];
     o->args[key_at] = NULL;
     return o->args + first;
+}
+
+static bool is_executable(const char *path)
+{
+    struct stat file;
+
+    return stat(path, &file) == 0 && S_ISREG(file.st_mode) && access(path, X_OK) == 0;
+}
+
+/* Searches as execvp does. */
+static bool is_program(const char *name)
+{
+    if (strchr(name, '/') != NULL)
+        return is_executable(name);
+
+    const char *path = getenv("PATH");
+    struct buf file = {0};
+    bool is_found = false;
+
+    for (const char *dir = path != NULL ? path : "/bin:/usr/bin"; dir != NULL && !is_found;) {
+        int len = (int)strcspn(dir, ":");
+
+        buf_clear(&file);
+        buf_printf(&file, "%.*s%s%s", len, dir, len > 0 ? "/" : "", name);
+        is_found = is_executable(buf_cstr(&file));
+        dir = dir[len] != '\0' ? dir + len + 1 : NULL;
+    }
+    buf_fini(&file);
+    return is_found;
+}
+
+/* `exec-watch KEY PROGRAM` would wait for ever for a change of the key PROGRAM. */
+static void warn_of_order(const char *program, const char *key)
+{
+    struct buf text = {0};
+
+    text_quote(&text, span_of(program));
+    buf_lit(&text, " is no program, and the key that is watched is ");
+    text_quote(&text, span_of(key));
+    fprintf(stderr, "Warning: %s. Write `copse exec-watch KEY -- PROGRAM`.\n", buf_cstr(&text));
+    buf_fini(&text);
 }
 
 static char *variable(const char *name, struct span value)
@@ -178,9 +221,15 @@ enum exit_status exec_watch_run(struct session *s, const struct opts *o)
         w.next_index = index + 1;
 
     const char **command = divide(o, &w.key);
+    struct directory_check *check = NULL;
 
     program_supervise(true);
+    if (o->dashes_at == SIZE_MAX && !session_is_etcdctl(s) && !is_program(command[0]))
+        warn_of_order(command[0], w.key);
+    else
+        check = directory_check_start(s, &w);
     status = run_for_each(s, &w, command, index_file);
+    directory_check_end(check);
     wait_end(s, &w);
     return status;
 }

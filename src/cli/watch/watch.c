@@ -8,6 +8,7 @@
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
 #include "cli/watch/commands.h"
+#include "cli/watch/directory_check.h"
 #include "client/common/advice.h"
 #include "client/common/key_request.h"
 #include "client/common/print.h"
@@ -319,12 +320,15 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
     w.stream.deadline_ns = s->client.limit_ns;
     s->client.spreads = true;
 
+    struct directory_check *check = NULL;
     enum exit_status status = key_begin(s, o, &w.key);
 
     client_stop_clock(&s->client);
     session_end_at_interrupt();
-    if (status == EXIT_FINE)
+    if (status == EXIT_FINE) {
         http_end_with_reader(s->client.http);
+        check = directory_check_start(s, &w);
+    }
     for (bool shown = false; status == EXIT_FINE && (w.forever || !shown) && !ferror(stdout);) {
         struct event_reply e;
 
@@ -344,6 +348,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
             print_show_event(&e, s->output);
         event_reply_fini(&e);
     }
+    directory_check_end(check);
     wait_end(s, &w);
     if (status == EXIT_NO_CHANGE && w.forever)
         return EXIT_FINE;

@@ -6,9 +6,12 @@ import os
 import re
 import subprocess
 import sys
+import threading
 
-from lib.harness import run
+from lib.background import Background
+from lib.harness import PATIENCE_S, run
 from lib.member import Member, environment
+from lib.mock import Mock
 from lib.plain_program import plain_program
 
 
@@ -48,6 +51,36 @@ def test_get_warns_of_bytes_that_it_cannot_print(m):
     m.put("/bytes", "%EF%BF%BD%00%5Cufffd")
     done = m.ctl("get", "/bytes")
     assert (done.stdout, done.stderr) == ("\ufffd\0\\ufffd\n", ""), done
+
+
+def test_a_watch_that_would_wait_for_ever_gets_a_warning(m):
+    after = str(m.put("/dir/k"))
+    for words, advice in ("watch /dir", "--recursive"), ("exec-watch /dir -- true", "--recursive"), ("exec-watch /dir/k true", "KEY -- PROGRAM"):
+        with Background(m.ctl_words(*words.split())) as client:
+            client.says(advice)
+            assert client.text().count("\n") == 1 and client.poll() is None
+    m.put("/dir/k", "new")
+    with Background(m.ctl_words("exec-watch", "--after-index", after, "echo", "ran", "/dir/k")) as client:
+        client.says("ran")
+        assert client.text() == "ran\n"
+
+
+def test_a_watch_does_not_depend_on_its_check(m):
+    """The check gets no response, or an error. The watch gets its event only after the check has arrived."""
+    def answer(request):
+        if "wait=true" in request.path:
+            asked.wait(PATIENCE_S)
+            request.reply(200, '{"action":"set","node":{"key":"/k","value":"new","modifiedIndex":5}}')
+            return
+        if fails:
+            request.reply(500)
+        asked.set()
+        request.rfile.read(1)  # until the client leaves
+    for fails in False, True:
+        asked = threading.Event()
+        with Mock(answer) as server:
+            done = m.ctl("--endpoints", server.url, "--no-sync", "--timeout", "1h", "watch", "/k")
+        assert (done.stdout, done.stderr) == ("new\n", "") and asked.is_set(), done
 
 
 def test_a_report_for_all_machines_gets_a_warning(m):
