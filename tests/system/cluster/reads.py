@@ -163,8 +163,8 @@ def test_a_restarted_member_does_not_go_back_to_its_snapshot():
             m.kill()
         g.launch(first)
         wait_for(lambda: first.read("/version"), "it does not start")
-        refuses(first, "/v2/keys/k", "/v2/keys/?recursive=true", "/v2/keys/k?wait=true", "/v2/watch?tree=/", "/v2/history/k",
-                "/v2/leases", "/v2/auth/users")
+        refuses(first, "/v2/keys/k", "/v2/keys/?recursive=true", "/v2/keys/k?wait=true&timeout=60", "/v2/watch?tree=/",
+                "/v2/history/k", "/v2/leases", "/v2/auth/users")
         assert "1 of 3 members up" in copse("--endpoints", first.url, "status")[1]
         g.launch(*g.all[1:])
 
