@@ -67,15 +67,20 @@ def own_wal_disk(site, steps):
             steps.type()
 
 
-@procedure("move-member", when=lambda site: site.spare_hosts())
+@procedure("move-member")
 def move_member(site, steps):
     old = site.random.choice(site.members)
-    new = old.at(site.random.choice(site.spare_hosts()))
+    new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
     steps.cast(m2=old, m5=new, hosts={"the new host": [new]},
                conditions={"if copse has run there before": site.has_run_copse, "if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
-    steps.follow(1, set_data_aside)
-    steps.type(2, 3, 4)
-    steps.follow(5, set_data_aside)
+    if new.host in site.servers:
+        steps.follow(1, set_data_aside)
+        steps.type(2, 3, 4)
+        steps.follow(5, set_data_aside)
+    else:
+        steps.skip(1, 4, 5)
+        steps.type(2, 3)
+        site.change_address(old.host)
     steps.type(6)
     for equip in site.equip:
         equip(new)

@@ -7,7 +7,6 @@ from system.procedures.steps import procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
 
 WAL = "/var/lib/copse/member/wal/"
-OTHERS_ARE_A_MAJORITY = "if the other members are a majority"
 
 
 def majority_of(site):
@@ -58,18 +57,17 @@ def replace(site, steps, member):
     steps.cast(m3=member, conditions={"if the host still exists": True})
     steps.type(1, 2)
     site.members.remove(member)
-    steps.follow(3, add_member, member)
+    steps.follow(3, add_member, member.at(site.random.choice([member.host, member.host, *site.spare_hosts()])))
     steps.type(4)
 
 
 @procedure("replace-member", when=lambda site: len(site.members) >= 3)
 def replace_member(site, steps):
-    """The oldest member is the likeliest to have settings that create a cluster."""
-    member = site.random.choice([site.members[0], *site.members])
-    if site.first_size > 1 and site.random.random() < 0.5:
+    member = site.members[0]  # the oldest is the likeliest to have settings that create a cluster
+    if site.random.random() < 0.4:
+        member = site.random.choice(site.members)
         reinstall(site, member)
     else:
-        member = site.members[0]
         lose_disk(site, member)
         for _ in range(5):
             site.try_write(member)
@@ -100,22 +98,13 @@ def majority_lost(site, steps):
     continue_alone(site, steps, [m for m in site.members if m not in lost])
 
 
-def change_address(site, host):
-    network, _, number = host.rpartition(".")
-    new = "%s.%d" % (network, (int(number) + 50) % 100)
-    on(host, "systemd-run -q --on-active=1 --timer-property=AccuracySec=0.1 sh -c "
-       "'ip address delete %s/24 dev eth0 && ip address add %s/24 dev eth0'" % (host, new))
-    site.servers[site.servers.index(host)] = new
-    return new
-
-
 @procedure("new-addresses")
 def new_addresses(site, steps):
     stop_one_by_one(site, site.random.sample(site.members, len(site.members)))
     old = {m.name: m for m in site.members}
-    site.members = [m.at(change_address(site, m.host)) for m in site.members]
+    site.members = [m.at(site.change_address(m.host)) for m in site.members]
     for member in site.members:
-        eventually(ssh(member.host, "systemctl start --no-block copse"))
+        on(member.host, "systemctl start --no-block copse")
     chosen = newest(site, steps.type(1))
     others = [m for m in site.members if m != chosen]
     steps.cast(m1=chosen, texts={"10.0.0.1:": old[chosen.name].host + ":", "10.0.1.1": chosen.host,
@@ -163,9 +152,9 @@ def different_histories(site, steps):
     sh("copse rm /other-history", status=0 if keeps_leader else 4)
 
 
-def restore(site, steps, backup, since=None):
+def restore(site, steps, backup, since=None, reinstalled=()):
     """SINCE is the time of the backup, if later writes are lost."""
-    steps.cast(texts={"monday.jsonl": backup})
+    steps.cast(texts={"monday.jsonl": backup}, hosts={"each reinstalled member": reinstalled})
     steps.type(1)
     steps.follow(2, set_data_aside)
     if since is not None:
@@ -184,7 +173,10 @@ def back_up(site):
 def restore_a_backup(site, steps):
     since = back_up(site)
     site.try_write()
-    restore(site, steps, "monday.jsonl", since)
+    reinstalled = [m for m in site.members if site.kind == "init" and site.random.random() < 0.5]
+    for member in reinstalled:
+        reinstall(site, member)
+    restore(site, steps, "monday.jsonl", since, reinstalled)
 
 
 @procedure("disk-full")
@@ -193,7 +185,7 @@ def disk_full(site, steps):
     member = site.random.choice(site.members)
     on(member.host, """set -e; systemctl stop copse; mkdir -p /small; rm -rf /var/lib/copse/old-*
         directories=$(ls -d /var/lib/copse /srv/copse-wal || :)
-        mount -t tmpfs -o size=$(($(du -cm $directories | tail -n 1 | cut -f 1) + 100))m tmpfs /small
+        mount -t tmpfs -o size=$(($(du -cm $directories | tail -n 1 | cut -f 1) + 500))m tmpfs /small
         for d in $directories; do cp -a $d /small/; mount --bind /small/${d##*/} $d; done
         systemctl start copse""")
     site.wait_until_up()
@@ -211,22 +203,29 @@ def disk_full(site, steps):
     site.wait_until_up()
 
 
+def by_what_is_left(site):
+    """The conditions of the procedures for one member with bad files."""
+    sound = len(site.members) - 1
+    return {"if the other members are a majority": sound > 1, "if a sound member is left but no majority": sound == 1,
+            "if no sound member is left": sound == 0}
+
+
 @procedure("files-deleted")
 def files_deleted(site, steps):
     member = site.random.choice(site.members)
     on(member.host, "rm %s*.wal" % WAL)
     eventually("copse status | grep 'has lost files of its log'")
-    has_majority = len(site.members) >= 3
-    steps.cast(m1=member, conditions={OTHERS_ARE_A_MAJORITY: has_majority, "if the other members are no majority": not has_majority})
+    steps.cast(m1=member, conditions=by_what_is_left(site))
     steps.type(1)
     steps.follow(2, replace, member)
-    steps.follow(3, restore, "rescue.jsonl")
-    steps.type(4)
+    steps.follow(3, continue_alone, [m for m in site.members if m != member])
+    steps.follow(4, restore, "rescue.jsonl")
+    steps.type(5)
 
 
 @procedure("damaged-files")
 def damaged_files(site, steps):
-    member, size = site.random.choice(site.members), len(site.members)
+    member = site.random.choice(site.members)
     since = back_up(site)
     for _ in range(10):
         site.try_write()
@@ -236,8 +235,7 @@ def damaged_files(site, steps):
     file, offset = re.match(r'{"file":"(.*?)","offset":(\d+)', entry).groups()
     on(member.host, "printf damaged | dd of=%s%s bs=1 seek=%d conv=notrunc" % (WAL, file, int(offset) + 24))
     assert attempt(ssh(member.host, "systemctl start copse")).returncode != 0
-    steps.cast(m1=member, conditions={OTHERS_ARE_A_MAJORITY: size >= 3, "if a sound member is left but no majority": size == 2,
-                                      "if no sound member is left": size == 1})
+    steps.cast(m1=member, conditions=by_what_is_left(site))
     assert "damaged at offset" in steps.type(1, status=1)[member.host]
     steps.follow(2, replace, member)
     steps.follow(3, continue_alone, [m for m in site.members if m != member])

@@ -55,7 +55,7 @@ def has_worked(done):
 
 class Site:
     def __init__(self, kind, size, seed):
-        self.kind, self.first_size, self.random = kind, size, random.Random(seed)
+        self.kind, self.random = kind, random.Random(seed)
         self.env = os.environ
         self.accounts = kind == "init"
         self.has_first_password = True
@@ -82,6 +82,19 @@ class Site:
 
     def has_run_copse(self, host):
         return succeeds(host, "test -e /var/lib/copse")
+
+    def other_address(self, host):
+        network, _, number = host.rpartition(".")
+        return "%s.%d" % (network, (int(number) + 50) % 100)
+
+    def change_address(self, host):
+        """Returns the new address. The change waits for the end of the connection that asks for it."""
+        new = self.other_address(host)
+        on(host, "systemd-run -q sh -c 'while ss -Htn sport :22 | grep -q ESTAB; do sleep 0.1; done; "
+           "ip address delete %s/24 dev eth0 && ip address add %s/24 dev eth0'" % (host, new))
+        eventually(ssh(new, "true"))
+        self.servers[self.servers.index(host)] = new
+        return new
 
     def wait_until_up(self, options=""):
         def all_are_up():

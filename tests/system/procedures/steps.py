@@ -115,9 +115,9 @@ class Steps:
             with Steps(self.site, next(filter(None, names))) as linked:
                 run(self.site, linked, *(arguments or ([] if host == ADMIN else [host])))
 
-    def skip(self, number):
-        """For a step that this run does not need, by the step's own words."""
-        self.left.discard(number)
+    def skip(self, *numbers):
+        """For steps that this run does not need, by the words of the page."""
+        self.left.difference_update(numbers)
 
     def named(self, phrase):
         """Returns the hosts of a phrase, each with the members that are cast during its turn."""
@@ -140,7 +140,8 @@ class Steps:
         turns = self.named(block.hosts)
         for phrase in block.conditions:
             if phrase.startswith("for "):
-                turns = [(host, members) for host, _ in turns for _, members in self.named(phrase.removeprefix("for "))]
+                each = self.named(phrase.removeprefix("for "))
+                turns = [(host, members or {"m1": member}) for host, _ in turns for member, members in each]
             else:
                 turns = [(host, members) for host, members in turns if self.holds(phrase, host)]
         return [(host, {**self.members, **members}) for host, members in turns]
