@@ -220,9 +220,9 @@ def test_returns_to_the_given_endpoint_when_all_members_have_moved():
 
 
 def test_frozen_member_does_not_use_up_the_total_timeout():
-    """The advertised URL is always tried first."""
-    with socket.create_server(("127.0.0.1", 0)) as frozen:
-        url = "http://127.0.0.1:%d" % frozen.getsockname()[1]
+    """The advertised URL is tried first, because it freezes only after the read with which the client chooses."""
+    with Mock(lambda request: request.reply(200, "{}") if request.path == "/v2/members" else request.rfile.read(1)) as frozen:
+        url = frozen.url
         with Machine("--advertise-client-urls", url) as m:
             m.store("1")
 

@@ -219,23 +219,23 @@ class OrdinaryDay(OperatedCluster):
         logs += [(name, client, client.text()) for client, (name, _) in self.clients.items()]
         return [(name, source, text.split("\n")[self.log_marks.get(source, 0):-1]) for name, source, text in logs]
 
-    def may_log(self, name, source, line, warnings, of_previous_release):
+    def may_log(self, name, source, line, warnings):
         is_listed = any(re.search(pattern, line) for pattern in warnings)
         if source in self.clients:
             if len(set(self.clients[source][1]) & set(self.addresses)) < 2:  # it asks for the members only every 30 s
                 is_listed |= MEMBER_IS_AWAY in warnings and "cluster is unavailable" in line
             return is_listed or re.match(WATCH_SHOWS + "|dest: ", line) or name == self.broken and re.search(BROKEN_SAYS, line)
-        if any(former in line for former in self.former_ids) and not of_previous_release:
+        if any(former in line for former in self.former_ids):
             is_listed = False
         is_listed |= " log.left_out of=peer.stranger " in line  # counts repeats of a line, some seconds after it
         return "split" not in line and (re.match(r"\S+ info ", line) or is_listed and re.match(r"\S+ warn ", line))
 
-    def check_logs(self, warnings, faults_before, of_previous_release=False):
+    def check_logs(self, warnings, faults_before):
         """WARNINGS has a pattern for each warning that the step may cause."""
         news = self.news_of_step()
         for name, source, lines in news:
             for line in lines:
-                if not self.may_log(name, source, line, warnings, of_previous_release):
+                if not self.may_log(name, source, line, warnings):
                     self.note("%s logs: %s" % (name, line))
         if len(self.faults) > faults_before:
             self.print_logs()

@@ -34,7 +34,6 @@ NEW_CLUSTER_ID_S = 30  # until running clients take it
 LEASE_S = 13  # until a lock from the backup has expired
 
 MEMBER_IS_REMOVED = r"warn member\.removed "
-CALLS_FORMER_MEMBER = r"warn peer\.(refused|stranger) .*this is member "  # 1.3.0 does, after a start
 ALL_ARE_AWAY = r"warn (http\.drain|leader\.missed) |^Error:  dest: .*(cluster is unavailable|server stopped)"
 CLUSTER_ID_IS_NEW = r"^Warning: (\S+ belongs to another cluster, and is skipped|the cluster \w+ has not answered for 30 s)"
 STEPS = []
@@ -152,7 +151,7 @@ def upgrade(day):
     if day.program != day.previous:
         day.story.append("  go back to the previous release")
         install(day, day.previous)
-        day.check_logs([MEMBER_IS_AWAY, CALLS_FORMER_MEMBER], len(day.faults), of_previous_release=True)
+        day.check_logs([MEMBER_IS_AWAY], len(day.faults))
     day.story.append("  install this release")
     day.type("backup", "backup", "before-upgrade.jsonl", asked=day.asked())
     install(day, os.environ["COPSE"])
