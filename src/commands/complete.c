@@ -22,7 +22,7 @@ static const struct {
     {NULL, "key dir directory name=]key name=key", "keys"},
     {NULL, "file source dest out path=key FILE WHERE", "files"},
     {NULL, "DIR|SNAPSHOT BACKUP|ETCD-DIR|SNAPSHOT", "files"},
-    {NULL, "DIR", "directories"},
+    {NULL, "DIR ETCD-DIR", "directories"},
     {NULL, "command", "programs files keys"},
     {NULL, "args", "files keys"},
 };

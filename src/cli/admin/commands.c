@@ -32,7 +32,7 @@ static const struct opt_def restore_defs[] = {
     TEXT_OPTION("wal-dir", "DIR", "log of the backup or of etcd (default: its member/wal)"),
     {.name = "keep-index",
      .kind = OPT_BOOL,
-     .text = "keep the index; only if the backup has the newest data"},
+     .text = "keep the index; only if nothing was written after the backup"},
     SALVAGE_OPTION,
     TEXT_OPTION("name", "NAME", "name of the new member (default: default)"),
     TEXT_OPTION("initial-cluster", "NAME=URL,...",

@@ -255,15 +255,18 @@ def test_tls_accounts_and_a_yaml_file_there_and_back(lan):
             host.user = "root:secret"
         site.variables = "COPSE_CLIENT_CA_FILE=%s COPSE_USERNAME=root:secret" % (made / "ca.pem")
         first.insist("/deleted", "x")
+        first.insist("/_hidden/key", "from etcd")
         identities = site.identities()
         site.move()
         assert Client(first.url, tls=first.tls_context).ask("GET", "/v2/keys/k").status == 401
 
         assert first.ask("DELETE", "/v2/keys/deleted").status == 200
         first.insist("/new", "from copse")
+        first.insist("/_hidden/key", "from copse")
         site.operator.type(GO_BACK)
         for host in site.hosts:
             host.has("/new", "from copse")
+            host.has("/_hidden/key", "from copse")
             host.has("/deleted", None)
             assert host.machine.pid("etcd") and (host.etc / "enabled").read_text() == "etcd\n"
         assert site.identities() == identities
@@ -282,6 +285,7 @@ def test_a_host_refuses_after_copse_has_a_leader(lan):
         with leader.connect() as s:
             s.sendall(b"PUT /v2/keys/unacknowledged?value=x HTTP/1.1\r\nHost: a\r\n\r\n")
             wait_for(lambda: "\n2 keys" in site.must(leader, "copse verify /var/lib/etcd/default"), "the leader does not log the write")
+        leader.machine.power_off()  # a stop would wait for two of its election timeouts
         site.must(others[-1], "scp -r takeover %s:" % leader.name)
         site.choose(*site.hosts)
         site.operator.type(MOVE, STOP_ETCD, STOP_ETCD)
