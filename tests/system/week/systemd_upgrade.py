@@ -6,9 +6,8 @@ import re
 from lib.procedure import procedures_of
 from system.week.systemd_machines import MEMBERS, all_members_are_up, eventually, on, reboot, run_steps, sh, sign_in, write
 
-INSTALL_OLD = """cp /mnt/old/copse /usr/local/bin/ && cp -r /mnt/old/lib/. /usr/local/lib/ && ldconfig
-mkdir -p /usr/local/lib/systemd/system /etc/copse/pull /etc/copse/register && cp /mnt/old/units/* /usr/local/lib/systemd/system/
-useradd --system copse && systemctl daemon-reload"""
+INSTALL_OLD = """tar -x -f /mnt/copse-1.0.0.tar.gz -C /usr/local --strip-components=1 && ldconfig && cp /usr/local/bin/copse old-copse
+mkdir -p /etc/copse/pull /etc/copse/register && useradd --system copse && systemctl daemon-reload"""
 PULL = """endpoints: https://10.0.0.1:2379,https://10.0.0.2:2379,https://10.0.0.3:2379
 ca-file: /etc/copse/ca.pem
 username: web1
@@ -51,7 +50,7 @@ def upgrade(host):
 
 
 def runs_the_new_program(host, unit):
-    on(host, "cmp /proc/$(systemctl show -P MainPID %s)/exe /usr/local/bin/copse && ! cmp -s /mnt/old/copse /usr/local/bin/copse" % unit)
+    on(host, "cmp /proc/$(systemctl show -P MainPID %s)/exe /usr/local/bin/copse && ! cmp -s old-copse /usr/local/bin/copse" % unit)
 
 
 def the_old_version_delivers():

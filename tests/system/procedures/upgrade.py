@@ -1,0 +1,52 @@
+"""The procedures of doc/upgrade.md: back to version 1.3.0, and up again."""
+from system.procedures.site import ADMIN, MACHINE
+from system.procedures.steps import Steps, address_of, procedure
+from system.week.systemd_machines import on, sh
+
+OWN_DIRECTORY = "/var/lib/copse/own"
+
+
+def print_settings(_, steps, member, data_dir=OWN_DIRECTORY):
+    steps.cast(m1=member)
+    printed = steps.type()[member.host].splitlines()
+    assert "data-dir: " + data_dir in printed and "advertise-client-urls: " + member.client_url in printed, printed
+
+
+def install(site, steps, archive):
+    sh("cp /mnt/%s copse.tar.gz && tar -x -O -f copse.tar.gz --wildcards '*/bin/copse' | sha256sum >expected" % archive)
+    steps.cast(texts={"3 of 3": "{0} of {0}".format(len(site.members))})
+    steps.type(1)
+    for member in site.random.sample(site.members, len(site.members)):
+        steps.cast(m1=member)
+        steps.type(2)
+        steps.follow(3, print_settings, member)
+        steps.type(4, 5)
+    steps.type(6, 7, 8)
+    for host, unit in (MACHINE, "copse-pull@web"), (MACHINE, "copse-register@web"), *((m.host, "copse") for m in site.members):
+        assert on(host, "sha256sum </proc/$(systemctl show -P MainPID %s)/exe" % unit) == sh("cat expected"), (host, unit)
+
+
+def move_data(site, commands):
+    for member in site.members:
+        on(member.host, "set -e; systemctl stop copse; cd /var/lib/copse; %s; systemctl start copse" % commands)
+        site.wait_until_up()
+
+
+@procedure("go-back")
+def go_back(site, steps):
+    """The data directory is named in a way that the older unit overrides."""
+    setting, file = ("data-dir: ", "/etc/copse/copse.yaml") if site.kind == "init" else ("ETCD_DATA_DIR=", "/etc/default/copse")
+    move_data(site, "install -d -o copse own; mv member own/; echo %s%s >>%s" % (setting, OWN_DIRECTORY, file))
+    for host in ADMIN, MACHINE, *site.members:
+        on(address_of(host), "tar -x -f /mnt/copse-1.3.0.tar.gz -C /usr/local --strip-components=1 --wildcards '*/lib/*.so*'; ldconfig")
+    steps.cast(texts={"DIR=/var/lib/copse": "DIR=" + OWN_DIRECTORY})
+    steps.follow(1, print_settings)
+    steps.type(2)
+    steps.follow(3, install, "copse-1.3.0.tar.gz")
+    assert "/written" in steps.type(4)[ADMIN]
+    site.check()
+    with Steps(site, "upgrade") as upgrade:
+        install(site, upgrade, "copse.tar.gz")
+    move_data(site, "mv own/member .; rm -r own; sed -i '\\|%s|d' /etc/default/copse %s" % (OWN_DIRECTORY, file))
+    with Steps(site, "print-settings") as printing:
+        print_settings(site, printing, site.members[0], "/var/lib/copse")
