@@ -8,9 +8,10 @@ from lib.harness import wait_for
 from lib.procedure import procedures_of
 
 MOVE, ANOTHER_BACKUP, GO_BACK = "move-from-etcd", "choose-another-backup", "go-back-to-etcd"
-COPY_SETTINGS, CHECK_SETTINGS, PAUSE, STOP_ETCD, BACK_UP, RESTORE, START, STATUS, RESUME = 2, 4, 5, 6, 7, 8, 9, 10, 11
-CONDITIONS = {"with variables", "with a YAML file", "with TLS", "with Patroni", "in a cluster", "as a single server",
-              "if copse has taken writes"}
+COPY_SETTINGS, CHECK_SETTINGS, STOP_ETCD, BACK_UP, RESTORE, START, STATUS = 2, 4, 6, 7, 8, 9, 10  # steps of the move
+CONDITIONS = BY_VARIABLES, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES = (
+    "if etcd is configured by variables", "if etcd has a `--config-file`", "if etcd uses TLS", "if you use Patroni",
+    "if there are several members", "if it is the only member", "if copse has taken writes")
 COMPUTER = "your computer"
 TLS = {"CERT_FILE": "/etc/etcd/tls/cert.pem", "KEY_FILE": "/etc/etcd/tls/key.pem", "PEER_CERT_FILE": "/etc/etcd/tls/cert.pem",
        "PEER_KEY_FILE": "/etc/etcd/tls/key.pem", "PEER_TRUSTED_CA_FILE": "/etc/etcd/tls/ca.pem", "PEER_CLIENT_CERT_AUTH": "true"}
@@ -37,11 +38,11 @@ class Operator:
 
     def commands(self, name: str, number: int) -> list[tuple[str, str, bool]]:
         """Returns the host, the command, and whether it is repeated until it succeeds."""
-        hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "a Patroni host": self.members[:1],
-                 COMPUTER: [COMPUTER]}
+        hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "the server": self.members,
+                 "one database host": self.members[:1], COMPUTER: [COMPUTER]}
         found = []
         for block in self.procedures[name][number - 1].blocks:
-            assert set(block.conditions) <= CONDITIONS, block
+            assert set(block.conditions) <= set(CONDITIONS), block
             command = block.command
             for text, typed in {"in m1 m2;": f"in {' '.join(self.members[:-1])};", **self.texts}.items():
                 command = command.replace(text, typed)

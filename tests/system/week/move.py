@@ -16,8 +16,9 @@ from lib.background import Background
 from lib.client import JSON, Client
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.lan import Impossible, Lan
-from system.week.etcd_hosts import (ANOTHER_BACKUP, BACK_UP, CHECK_SETTINGS, COMPUTER, COPY_SETTINGS, GO_BACK, MOVE, RESTORE, START, STATUS,
-                                    STOP_ETCD, TLS, Operator, as_variables, url_settings)
+from system.week.etcd_hosts import (AFTER_WRITES, ANOTHER_BACKUP, BACK_UP, BY_FILE, BY_VARIABLES, CHECK_SETTINGS, COMPUTER, COPY_SETTINGS,
+                                    GO_BACK, MOVE, RESTORE, SEVERAL, SINGLE, START, STATUS, STOP_ETCD, TLS, WITH_TLS, Operator, as_variables,
+                                    url_settings)
 
 # As Debian's unit, for which an end by SIGTERM is no failure.
 ETCD_UNIT = """#!/bin/sh
@@ -73,7 +74,7 @@ class Site(contextlib.ExitStack):
         super().__init__()
         self.lan, self.scheme, self.variables = lan, scheme, ""
         self.hosts = [self.new_host() for _ in range(count)]
-        self.operator = Operator(self.run, [], "in a cluster" if count > 1 else "as a single server", *(conditions or ["with variables"]))
+        self.operator = Operator(self.run, [], SEVERAL if count > 1 else SINGLE, *(conditions or [BY_VARIABLES]))
         self.choose(*self.hosts)
 
     def __exit__(self, kind, *rest):
@@ -230,7 +231,7 @@ def test_a_replaced_member_and_a_running_client(lan):
 
 
 def test_tls_accounts_and_a_yaml_file_there_and_back(lan):
-    with Site(lan, 3, "with a YAML file", "with TLS", "if copse has taken writes", scheme="https") as site:
+    with Site(lan, 3, BY_FILE, WITH_TLS, AFTER_WRITES, scheme="https") as site:
         site.must(None, "copse init made " + " ".join("%s=%s" % (host.name, host.ip) for host in site.hosts))
         made = site.hosts[0].machine.dir / "made"
         files = "  cert-file: {CERT_FILE}\n  key-file: {KEY_FILE}\n".format(**TLS)
@@ -389,7 +390,7 @@ def test_a_learner_and_v3_keys(lan):
         site.write_on_all("promoted")
         identities = site.identities()
         site.choose(learner, host)
-        site.operator.conditions = {"in a cluster", "with variables"}
+        site.operator.conditions = {SEVERAL, BY_VARIABLES}
         site.operator.type(MOVE, last=CHECK_SETTINGS, on=[learner.name])
         assert site.operator.type(MOVE, STOP_ETCD, START).count("also taken v3 writes") == 3
         site.check(identities)

@@ -10,7 +10,8 @@ from collections.abc import Iterator
 
 from lib.harness import wait_for
 from lib.loop import Loop, looping
-from system.week.etcd_hosts import COMPUTER, GO_BACK, MOVE, RESTORE, START, TLS, Operator, as_variables, url_settings
+from system.week.etcd_hosts import (AFTER_WRITES, BY_VARIABLES, COMPUTER, GO_BACK, MOVE, RESTORE, SEVERAL, START, TLS, WITH_PATRONI, WITH_TLS,
+                                    Operator, as_variables, url_settings)
 from system.week.systemd_machines import MEMBERS, all_members_are_up, attempt, eventually, on, reboot, run_steps, sh, ssh, write
 
 ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate(MEMBERS, 1)}
@@ -41,7 +42,7 @@ def run(host: str, command: str) -> subprocess.CompletedProcess:
     return attempt("set -e\n" + command if host == COMPUTER else ssh(host, "set -e\n" + command))
 
 
-OPERATOR = Operator(run, MEMBERS, "in a cluster", "with variables", "with TLS", "with Patroni", "if copse has taken writes")
+OPERATOR = Operator(run, MEMBERS, SEVERAL, BY_VARIABLES, WITH_TLS, WITH_PATRONI, AFTER_WRITES)
 
 
 def identity() -> list[str]:
