@@ -43,7 +43,7 @@ def clients_keep_running(site):
 
 def one_at_a_time(site, steps, *numbers):
     for member in site.random.sample(site.members, len(site.members)):
-        steps.cast(m1=member)
+        steps.cast(m1=member, m2=next((m for m in site.members if m != member), member))
         steps.type(*numbers)
 
 
