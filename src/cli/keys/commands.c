@@ -97,7 +97,7 @@ const struct ctl_command keys_commands[] = {
      .is_no_transaction = true, .run = incr_run},
     {"txn", "change several keys at once, if conditions hold", "[file]",
      "Sends the JSON of the file, or of standard input, and prints the response.\n"
-     "   doc/api.md in /usr/share/doc/copse describes both.",
+     "   The manual describes both in doc/api.md.",
      .takes = 1, .run = txn_run,
      .example = "txn <<<'{\"if\": [{\"key\": \"/lead\", \"exists\": false}],\n"
                 "      \"then\": [{\"action\": \"set\", \"key\": \"/lead\", \"value\": \"a\"},\n"
