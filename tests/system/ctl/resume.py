@@ -167,6 +167,9 @@ class Scripted(Mock):
         super().__init__()
 
     def answer(self, request):
+        if not request.path.startswith("/v2/watch"):  # the client asks whether the key is a directory
+            request.reply(404)
+            return
         self.since.append(parse_qs(urlsplit(request.path).query)["since"][0])
         index, lines = self.script.pop(0)
         request.reply(200, None, ("Content-Type", "application/x-ndjson"), ("X-Etcd-Cluster-Id", "c"), ("X-Etcd-Index", index))
