@@ -43,6 +43,7 @@ class Claims:
     def __init__(self, disk):
         self.disk, self.seen = disk, set()
         self.synced = {}  # the writes to each segment, by its sequence number
+        self.is_alone = self.serves = False
 
     def take(self, call, synced):
         for write in synced:
@@ -94,3 +95,20 @@ class Claims:
             self.claim("snapshot", self.has_snapshot(int(match[2])), match[2])
         elif b" member.founded " in line:
             self.claim("founding", self.last_index() > 0)
+        elif not self.disk.has_failed:  # a member alone may start on a full disk
+            self.check_start(line)
+
+    def check_start(self, line):
+        """A member alone votes for itself, and counts its first entries as committed, before it serves."""
+        self.is_alone = self.is_alone or b" members.quorum voters=1 " in line and not self.serves
+        self.serves = self.serves or b" server.serving " in line
+        if b" member.replayed " in line and any(kind == MARK for kind, _, _ in self.records()):
+            self.seen.add("mark at the start")
+        if self.is_alone and b" member.replayed " in line:
+            self.claim("vote at the start", self.terms_with_votes())
+        elif b" member.forced_alone " in line or self.is_alone and b" server.serving " in line:
+            last = max(self.terms_with_votes(), default=None)
+            self.claim("entries at the start", any(kind == ENTRY and term == last for kind, _, term in self.records()))
+
+    def terms_with_votes(self):
+        return [term for kind, term, vote in self.records() if kind == STATE and vote != 0]

@@ -4,6 +4,7 @@
   It reports success by exiting with status 0, by running a command, or by a line of the log level `info`.
 - What gets a new name is on the disk before, with all that is in it.
 - A step is on the disk before the thread begins the next one. A step changes a name, or overwrites bytes.
+- A thread syncs a file before another thread goes on writing it.
 - Only the owner can read a new file or directory.
 """
 import collections
@@ -32,6 +33,7 @@ EXCEPTIONS = [
     (r"\.dest\.copse(/new|/marks)?", {PART}, "they are created together"),
     (r"\.dest\.copse/live(\.new)?", {OPTIONAL}, "it holds only a cache of live data, and pull warns"),
     (r"\.dest\.copse/machine(\.new)?", {OPTIONAL}, "once the files are in place, the next pull only has to bake them again"),
+    (r"\.dest\.copse/candidate(\.new)?", {SILENT}, "if the change then fails its bake, pull reports that instead"),
     (r"dest/.*", {PART}, "a tree that is changed file by file is one step, which the marks can undo"),
     (r"(dest|\.dest\.copse/new/dest)(/.*)?", {PUBLIC}, "delivered files follow the umask, or --mode"),
     (r"cluster(/m\d)?|.*/(ca\.pem|cert\.pem|service\.env|members)\.new", {PUBLIC}, "the service must read them, and they hold no secret"),
@@ -103,6 +105,7 @@ class Disk:
             self.changes = [c for c in self.changes if c not in earlier]
             if not self.has_failed:
                 assert_synced([c for c in self.of_thread(call.thread) if c.path != call.path or c.is_name])
+                assert_synced([c for c in self.changes if c.path == call.path and not c.is_name and c.call.thread != call.thread])
         self.changes.append(Change(call.path, False, call))
 
     def on_sync(self, call):

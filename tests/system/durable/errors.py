@@ -72,9 +72,10 @@ def faults_of(calls, failed):
 
 
 def file_of_fault(calls):
-    """If the sync of a directory has failed, that is the file which has just got its name there."""
+    """If the sync of a directory has failed, that is the file which has just got or lost its name there."""
     before, fault = next((calls[at - 1], call) for at, call in enumerate(calls) if call.kind == "fault")
-    return before.to if before.kind == "rename" and os.path.dirname(before.to) == fault.path else fault.path
+    changed = {"rename": before.to, "remove": before.path}.get(before.kind, "")
+    return changed if os.path.dirname(changed) == fault.path else fault.path
 
 
 class FailingBench(Bench):
@@ -108,7 +109,7 @@ class FailingBench(Bench):
         def run_failing(fault, settings):
             ended, output, calls = self.run_once(words, [*options, *settings])
             assert "step: " in output, "the call was not reached: " + output
-            assert os.strerror(fault.errnum) in output or is_excused(fault.path, SILENT), (words, ended, output)
+            assert os.strerror(fault.errnum) in output or is_excused(file_of_fault(calls), SILENT), (words, ended, output)
             assert ended > 0 or ended == 0 and is_excused(file_of_fault(calls), OPTIONAL), (words, ended, output)
         return self.with_each_fault(lambda: Bench.run(self, *words, status=status, options=options), run_failing)
 

@@ -7,8 +7,10 @@ import sys
 
 from lib.cluster import FAST
 from lib.harness import run
-from lib.member import Member, copse
+from lib.member import Member, copse, free_url
+from system.admin.etcd_dirs import unpack
 from system.durable.bench import Bench
+from system.durable.claims import SEGMENT_HEAD_BYTES
 from system.durable.system_calls import needs_tracing
 from system.pull.machine import Machine
 
@@ -29,6 +31,14 @@ def files_of(bench, pattern):
     return sorted(str(path.relative_to(bench.home)) for path in bench.home.glob(pattern))
 
 
+def restore(bench, m, *options):
+    backup = str(bench.top / "backup")
+    with Member() as old:
+        old.ctl("backup", backup)
+    status, text = copse("restore", backup, "--data-dir", m.data, "--name", m.name, "--initial-advertise-peer-urls", m.peer, *options)
+    assert status == 0, text
+
+
 def test_segments_and_snapshots(bench):
     def fills_the_log(m):
         m.launch(None, "--snapshot-count", "1").logs("server.serving")
@@ -40,8 +50,8 @@ def test_segments_and_snapshots(bench):
 
     m = bench.new_member()
     bench.serve(fills_the_log, m)
-    bench.has_seen("founding", "write", "snapshot", "remove data/member/wal/0000000000000001-0000000000000001.wal",
-                   "push data/member/wal/0000000000000002.tmp")
+    bench.has_seen("founding", "vote at the start", "entries at the start", "write", "snapshot")
+    bench.has_seen("remove data/member/wal/0000000000000001-0000000000000001.wal", "push data/member/wal/0000000000000002.tmp")
     newest = files_of(bench, "data/member/snap/*.jsonl")[-1]
     os.truncate(bench.home / newest, 100)
     bench.serve(starts(), m, doubts=[files_of(bench, "data/member/wal/*.wal")[-1], "data/member/wal"])
@@ -80,10 +90,7 @@ def test_installed_snapshot(bench):
             leader.kill()
 
     leader, m = bench.new_member(*FAST, name="peer", member=Member), bench.new_member(*FAST)
-    with Member() as old:
-        old.ctl("backup", str(bench.top / "backup"))
-    status, text = copse("restore", str(bench.top / "backup"), "--data-dir", leader.data, "--name", "peer", "--initial-advertise-peer-urls", leader.peer)
-    assert status == 0, text
+    restore(bench, leader)
     with leader:
         leader.ctl("member", "add", "data", m.peer)
     bench.serve(life, m)
@@ -93,6 +100,17 @@ def test_installed_snapshot(bench):
     bench.has_seen("rename data/member/forced.new data/member/forced", "remove data/member/forced")
 
 
+def test_start_after_a_crash_between_snapshot_and_mark(bench):
+    m = bench.new_member()
+    cluster = "data=%s,absent=%s" % (m.peer, free_url())
+    restore(bench, m, "--initial-cluster", cluster)
+    with open(bench.home / files_of(bench, "data/member/wal/*.wal")[0], "r+b") as segment:
+        segment.seek(SEGMENT_HEAD_BYTES)
+        segment.write(bytes(1000))
+    bench.serve(lambda m: m.launch(cluster).logs("server.serving"), m)
+    bench.has_seen("mark at the start")
+
+
 def test_other_files_of_a_member(bench):
     m = bench.new_member("--wal-dir", "wal-dir", "--url-file", "url", "--audit-log", "audit.log", "--peer-auto-tls")
     m.peer = m.peer.replace("http:", "https:")
@@ -100,6 +118,21 @@ def test_other_files_of_a_member(bench):
     (bench.home / "data/member/restore-id").write_text("0123456789abcdef\n", encoding="ascii")
     bench.serve(starts(), m)
     bench.has_seen("link wal-dir data/member/wal", "remove data/member/restore-id", "rename url.new url", "create data/fixtures/peer/key.pem.new")
+
+
+def test_discovery_and_proxy(bench):
+    def discovers(m):
+        m.launch(service.ask("GET", "/new?size=1").text).logs("server.serving")
+
+    def proxies(m):
+        m.launch("default=" + service.peer, "--proxy", "on").until((bench.home / "proxy/proxy/cluster").exists, "the proxy saves no members")
+
+    with Member() as service:
+        m = bench.new_member()
+        m.cluster_flag = "--discovery"
+        bench.serve(discovers, m)
+        bench.serve(proxies, bench.new_member(name="proxy"))
+    bench.has_seen("rename data/discovery.new data/discovery", "remove data/discovery", "create proxy/proxy/cluster.new")
 
 
 # --- commands -----------------------------------------------------------------------------------
@@ -112,6 +145,13 @@ def test_backup_and_restore(bench):
     bench.run(COPSE, "restore", "backup.jsonl", "--data-dir", "restored")
     bench.has_seen("rename backup.jsonl.part backup.jsonl", "rename copies/one/member.part copies/one/member", "remove copies/log/log.part",
                    "rename restored/member.part restored/member")
+
+
+def test_move_from_etcd(bench):
+    etcd = unpack("cluster-3.4", bench.top)
+    bench.run(COPSE, "backup", "--data-dir", etcd + "/m1", "--backup-dir", "copy")
+    bench.run(COPSE, "restore", "copy", "--as-member", etcd + "/m2", "--data-dir", "moved")
+    bench.has_seen("rename copy/member.part copy/member", "rename moved/member.part moved/member")
 
 
 def test_init(bench):

@@ -216,6 +216,33 @@ TEST(install_replaces_all)
     rig_fini(&r);
 }
 
+static uint64_t note_mark(void *ctx, uint64_t index, uint64_t term CP_UNUSED)
+{
+    *(uint64_t *)ctx = index;
+    return 1;
+}
+
+static int fail_sync(void *ctx, struct err *e)
+{
+    ck_assert_uint_eq(*(uint64_t *)ctx, 5);
+    return err_set(e, ERR_FULL, "no room for the mark");
+}
+
+TEST(a_start_waits_until_a_log_older_than_the_snapshot_is_dropped)
+{
+    struct consensus_conf conf = {
+        .self = 1, .election_ms = 1000, .heartbeat_ms = 100, .install_ms = 1000, .max_inflight = 8};
+    struct consensus_ops ops = {.log_mark = note_mark, .log_sync = fail_sync};
+    struct snapshot_mark mark = {
+        .index = 5, .term = 1, .members = {.n = 2, .m = {{1, MEMBER_VOTER}, {2, MEMBER_VOTER}}}};
+    struct consensus_boot boot = {.term = 1, .snapshot = &mark};
+    uint64_t marked = 0;
+    struct err e;
+    struct consensus *c = consensus_new(&conf, &ops, &marked);
+    ck_assert_int_eq(consensus_start(c, &boot, 1, &e), ERR_FULL);
+    consensus_free(c);
+}
+
 static const struct bad_boot {
     const char *what;
     uint64_t base, snapshot_index;
