@@ -9,6 +9,11 @@ def as_member(host):
     return Member("", address_of(host), "", "")
 
 
+def listening_as(member):
+    """The example's URL for all addresses, with the member's scheme."""
+    return {"http://0.0.0.0": member.client_url.split(":")[0] + "://0.0.0.0"}
+
+
 def install(site, host):
     with Steps(site, "install") as steps:
         steps.cast(m1=as_member(host))
@@ -71,7 +76,8 @@ def own_wal_disk(site, steps):
 def move_member(site, steps):
     old = site.random.choice(site.members)
     new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
-    steps.cast(m2=old, m5=new, hosts={"the new host": [new]},
+    asked = site.random.choice([m for m in site.members if m != old] or [old])
+    steps.cast(m1=asked, m2=old, m5=new, hosts={"the new host": [new]},
                conditions={"if copse has run there before": site.has_run_copse, "if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
     if new.host in site.servers:
         steps.follow(1, set_data_aside)
@@ -112,7 +118,7 @@ def remove_member(site, steps):
 @procedure("add-member", when=lambda site: site.spare_hosts())
 def add_member(site, steps, new=None):
     new = new or site.new_member()
-    steps.cast(m1=site.members[0], m4=new, texts={"http://0.0.0.0": new.client_url.split(":")[0] + "://0.0.0.0"},
+    steps.cast(m1=site.members[0], m4=new, texts=listening_as(new),
                conditions={"if `m1` is the only member": len(site.members) == 1, "if copse has run there before": site.has_run_copse})
     steps.type(1)
     steps.follow(2, set_data_aside)

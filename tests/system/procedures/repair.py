@@ -1,7 +1,7 @@
 """The procedures of doc/repair.md, each after its accident."""
 import re
 
-from system.procedures.operate import add_member, install, set_data_aside, update_endpoints
+from system.procedures.operate import add_member, install, listening_as, set_data_aside, update_endpoints
 from system.procedures.site import MACHINE
 from system.procedures.steps import procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
@@ -54,11 +54,12 @@ def no_leader(site, steps):
 
 
 def replace(site, steps, member):
-    steps.cast(m3=member, conditions={"if the host still exists": True})
-    steps.type(1, 2)
-    site.members.remove(member)
-    steps.follow(3, add_member, member.at(site.random.choice([member.host, member.host, *site.spare_hosts()])))
-    steps.type(4)
+    steps.cast(m3=member, texts=listening_as(member))
+    steps.follow(1, set_data_aside)
+    steps.type(2, 3, 4)
+    for equip in site.equip:
+        equip(member)
+    steps.type(5, 6)
 
 
 @procedure("replace-member", when=lambda site: len(site.members) >= 3)
