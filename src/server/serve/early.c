@@ -17,13 +17,14 @@ static void *early_main(void *arg)
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
+    sigaddset(&set, REMOVED_SIGNAL);
     sigaddset(&set, END_SIGNAL);
     int sig = sigtimedwait(&set, NULL, &(struct timespec){.tv_sec = SLOW_S});
     if (sig < 0)
         url_file_stand_in(y->url_file);
     if ((sig < 0 && sigwait(&set, &sig) != 0) || sig == END_SIGNAL)
         return NULL;
-    log_info("server.stopping", LOG_S("signal", sig == SIGTERM ? "SIGTERM" : "SIGINT"),
+    log_info("server.stopping", LOG_S("signal", sig == SIGINT ? "SIGINT" : "SIGTERM"),
              LOG_S("effect", "the start is given up"));
     systemd_tell(y->systemd, "STOPPING=1\nSTATUS=giving up the start");
     log_info("server.stopped");

@@ -18,7 +18,12 @@ struct early {
     struct url_file *url_file;
 };
 
-/* SIGTERM and SIGINT are blocked in all threads. From now on they end the process. */
+/* A removed member stops itself with this. If it used SIGTERM, the operator's own would be the
+ * second one, which ends the process without a clean stop. */
+#define REMOVED_SIGNAL SIGUSR2
+
+/* SIGTERM, SIGINT and REMOVED_SIGNAL are blocked in all threads. From now on they end the
+ * process. */
 int early_begin(struct early *y, const struct systemd *systemd, struct url_file *url_file,
                 struct err *e) CP_MUST_CHECK;
 /* From now on they wait for whoever asks for them, one that came and was not seen, too. Once more

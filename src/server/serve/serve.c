@@ -144,6 +144,7 @@ static void block_signals(sigset_t *set)
     sigaddset(set, SIGTERM);
     sigaddset(set, SIGINT);
     sigaddset(set, SIGHUP);
+    sigaddset(set, REMOVED_SIGNAL);
     pthread_sigmask(SIG_BLOCK, set, NULL);
     signal(SIGPIPE, SIG_IGN);
 }
@@ -159,7 +160,7 @@ static void on_turn_end(void *server, uint64_t index)
 static void on_removed(void *server)
 {
     (void)server;
-    kill(getpid(), SIGTERM);
+    kill(getpid(), REMOVED_SIGNAL);
 }
 
 static void keep_founding(void *server, uint64_t id)
@@ -471,7 +472,7 @@ static int next_end(struct server *s, const sigset_t *set)
         const struct timespec wait = {.tv_sec = (time_t)(ns / (uint64_t)NS_PER_S),
                                       .tv_nsec = (long)(ns % (uint64_t)NS_PER_S)};
         int sig = sigtimedwait(set, NULL, &wait);
-        if (sig == SIGTERM || sig == SIGINT)
+        if (sig == SIGTERM || sig == SIGINT || sig == REMOVED_SIGNAL)
             return sig;
         if (sig != SIGHUP && clock_mono_ns(&s->clock) - looked_ns < look_ns)
             continue;
@@ -491,11 +492,15 @@ static int next_end(struct server *s, const sigset_t *set)
 static void wait_for_end(struct server *s, const sigset_t *set)
 {
     int sig = next_end(s, set);
-    log_info("server.stopping", LOG_S("signal", sig == SIGTERM ? "SIGTERM" : "SIGINT"));
+    log_info("server.stopping", LOG_S("signal", sig == SIGINT ? "SIGINT" : "SIGTERM"));
     systemd_tell(&s->systemd, "STOPPING=1\nSTATUS=answering what is under way");
+    if (sig == REMOVED_SIGNAL)
+        return;
     signal(SIGTERM, SIG_DFL); /* a second one ends it at once */
     signal(SIGINT, SIG_DFL);
-    pthread_sigmask(SIG_UNBLOCK, set, NULL);
+    sigset_t fatal = *set;
+    sigdelset(&fatal, REMOVED_SIGNAL);
+    pthread_sigmask(SIG_UNBLOCK, &fatal, NULL);
 }
 
 /* From the settings to the end. */

@@ -12,6 +12,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import threading
@@ -559,10 +560,29 @@ def test_a_removed_member_can_be_killed_at_once():
             leader = g.leader()
             last = next(m for m in g.all if (m is leader) == last_leads)
             wait_for(lambda last=last: copse("--endpoints", last.url, "status")[0] == 0, "not all members have a vote")
-            for gone in (m for m in g.all if m is not last):
+            others = [m for m in g.all if m is not last]
+            for gone in others:
                 (last if asks == "the last" else gone).ctl("member", "remove", gone.name)
+            for gone in others:
                 gone.kill()
             last.insist("/after", "1")
+
+
+def test_a_removed_member_can_be_stopped_while_it_exits():
+    """That is the first signal that it gets from outside, so it still stops cleanly. A response that is not read delays its exit."""
+    with Cluster(3, "--election-timeout", "2000") as g:
+        g.start()
+        is_voter_everywhere(g, g.all)
+        leader = g.leader()
+        gone = next(m for m in g.all if m is not leader)
+        gone.put("/large", "x" * (8 << 20))
+        with gone.connect(receive_bytes=4096) as s:
+            s.sendall(b"GET /v2/keys/large HTTP/1.1\r\nHost: a\r\n\r\n")
+            assert harness.head_of(s)[0] == 200
+            leader.ctl("member", "remove", gone.name)
+            gone.logs("server.stopping")
+            gone.signal(signal.SIGTERM)
+        assert gone.ended() == 0 and "server.stopped" in gone.log()
 
 
 def test_a_removal_that_needs_its_subject_times_out():
