@@ -67,6 +67,9 @@ copse get -o js|on
 copse get --no-sync --endpoints URL /dir/o|ne
 copse serve --config-file sett|ings.yaml
 """.strip().splitlines()
+# The key /sign/CODE/a?b has this character in place of the question mark, and CODE as its value. The offers are lines with
+# tabs between their fields, so a key is cut at those two characters.
+SIGNS = [code for code in range(1, 128) if not chr(code).isalnum() and chr(code) not in "/\n\t"]
 WITHOUT_SLASH = ["ASK get di|r/"]
 
 
@@ -105,6 +108,12 @@ def press_tab(server, shell, setup, lines):
                     if got.rstrip() != line.replace("|", "") or got.endswith("/ "):
                         wrong.append((line, got))
                 assert not wrong, wrong
+                completed = {}
+                for code in SIGNS:
+                    os.write(ours, b"copse --no-sync --endpoint %s get /sign/%d/\t\x14" % (server.url.encode(), code))
+                    completed[code] = read_until(b">>").split("<<")[-1]
+                done = subprocess.run([shell[0], "-c", "\n".join(completed.values())], cwd=home, env=env, capture_output=True, check=False)
+                assert not {code: line for code, line in completed.items() if b"%d" % code not in done.stdout.split()}, done.stderr
             finally:
                 process.kill()
                 os.close(ours)
@@ -130,6 +139,8 @@ def main():
     with Member() as server:
         for key in "/dir/one", "/dir/two%20words", "/dir/a:b", "/k":
             Api(server.url).ask("PUT", "/v2/keys" + key, "value=1")
+        for code in SIGNS:
+            server.put("/sign/%d/a%%%02Xb" % (code, code), str(code))
         return run(args=(server,))
 
 
