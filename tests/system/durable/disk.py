@@ -17,6 +17,7 @@ REMOVAL = "its removal needs no sync"
 DRAFT = "it needs no sync until it is renamed"
 PART = "changing it is only a part of a step"
 OPTIONAL = "a command succeeds even if it cannot write it"
+LEFTOVER = "a command succeeds even if it cannot remove it"
 SILENT = "no message needs to say that it could not be written"
 GROUP = "its group may read it"
 PUBLIC = "everybody may read it"
@@ -34,6 +35,7 @@ EXCEPTIONS = [
     (r"\.dest\.copse/live(\.new)?", {OPTIONAL}, "it holds only a cache of live data, and pull warns"),
     (r"\.dest\.copse/machine(\.new)?", {OPTIONAL}, "once the files are in place, the next pull only has to bake them again"),
     (r"\.dest\.copse/candidate(\.new)?", {SILENT}, "if the change then fails its bake, pull reports that instead"),
+    (r"\.dest\.copse/(way-back|candidate|live|rights)", {LEFTOVER}, "the file `machine` has said before that they no longer count"),
     (r"dest/.*", {PART}, "a tree that is changed file by file is one step, which the marks can undo"),
     (r"(dest|\.dest\.copse/new/dest)(/.*)?", {PUBLIC}, "delivered files follow the umask, or --mode"),
     (r"cluster(/m\d)?|.*/(ca\.pem|cert\.pem|service\.env|members)\.new", {PUBLIC}, "the service must read them, and they hold no secret"),

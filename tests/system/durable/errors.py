@@ -13,7 +13,7 @@ from lib.client import ERRORS
 from lib.harness import run
 from system.durable import fail_at_step, syncs
 from system.durable.bench import Bench, Traced
-from system.durable.disk import OPTIONAL, SILENT, is_excused
+from system.durable.disk import LEFTOVER, OPTIONAL, SILENT, is_excused
 from system.durable.system_calls import needs_tracing
 
 FAILING = {"write", "pwrite64", "fallocate", "fsync", "fdatasync", "sync_file_range", "rename"}
@@ -72,27 +72,30 @@ def faults_of(calls, failed):
 
 
 def file_of_fault(calls):
-    """If the sync of a directory has failed, that is the file which has just got or lost its name there."""
+    """If the sync of a directory has failed, that is the file which has just got or lost its name there. Also returns what it must be
+    excused from if the command succeeds."""
     before, fault = next((calls[at - 1], call) for at, call in enumerate(calls) if call.kind == "fault")
     changed = {"rename": before.to, "remove": before.path}.get(before.kind, "")
-    return changed if os.path.dirname(changed) == fault.path else fault.path
+    if os.path.dirname(changed) != fault.path:
+        return fault.path, OPTIONAL
+    return changed, LEFTOVER if before.kind == "remove" else OPTIONAL
 
 
 class FailingBench(Bench):
     member = Failing
-    failed = set()  # by all cases
+    failed_in_members = set()  # of all cases, since all members start alike
 
     def __init__(self, library):
         super().__init__()
-        self.library = library
+        self.library, self.failed_in_commands = library, set()
 
-    def with_each_fault(self, run_well, run_failing):
+    def with_each_fault(self, run_well, run_failing, failed):
         """Each run begins with the same files. Afterwards HOME is as RUN_WELL has left it."""
         before, after = self.top / "before", self.top / "after"
         shutil.copytree(self.home, before, symlinks=True)
         calls = run_well()
         self.home.rename(after)
-        for fault in faults_of(calls, self.failed):
+        for fault in faults_of(calls, failed):
             shutil.copytree(before, self.home, symlinks=True)
             steps = "STEPS=%s %s" % (fault.call, os.path.normpath(self.home / fault.path))
             settings = "LD_PRELOAD=" + self.library, steps, "STEP=%d" % fault.step, "STEP_ERRNO=%d" % fault.errnum
@@ -109,9 +112,10 @@ class FailingBench(Bench):
         def run_failing(fault, settings):
             ended, output, calls = self.run_once(words, [*options, *settings])
             assert "step: " in output, "the call was not reached: " + output
-            assert os.strerror(fault.errnum) in output or is_excused(file_of_fault(calls), SILENT), (words, ended, output)
-            assert ended > 0 or ended == 0 and is_excused(file_of_fault(calls), OPTIONAL), (words, ended, output)
-        return self.with_each_fault(lambda: Bench.run(self, *words, status=status, options=options), run_failing)
+            file, excuse = file_of_fault(calls)
+            assert os.strerror(fault.errnum) in output or is_excused(file, SILENT), (words, ended, output)
+            assert ended > 0 or ended == 0 and is_excused(file, excuse), (words, ended, output)
+        return self.with_each_fault(lambda: Bench.run(self, *words, status=status, options=options), run_failing, self.failed_in_commands)
 
     def serve(self, life, m, doubts=()):
         def interruptible(m):
@@ -130,7 +134,7 @@ class FailingBench(Bench):
                 m.prefix = []
                 with m:
                     assert {key: m.get(key) for key in m.acknowledged} == m.acknowledged
-        return self.with_each_fault(lambda: Bench.serve(self, life, m, doubts), serve_failing)
+        return self.with_each_fault(lambda: Bench.serve(self, life, m, doubts), serve_failing, self.failed_in_members)
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 # suites: quick
 """Each way in which copse writes to the disk, under strace. disk.py and claims.py have the rules. errors.py runs the same cases
 with a disk that fails."""
+import hashlib
 import os
 import sys
 
@@ -58,25 +59,33 @@ def test_segments_and_snapshots(bench):
     bench.has_seen("rename %s %s" % (newest, newest.replace(".jsonl", ".bad")))
 
 
-def test_votes(bench):
-    """Each of two members is the candidate once and the voter once: at the first election, and when the leader hands over."""
+def first_election(bench, is_candidate):
+    """Of two founders, the one with the lower id is the candidate. An id is the hash of the peer URL and the cluster's token."""
     def life(m):
         cluster = "data=%s,peer=%s" % (m.peer, peer.peer)
+        peer.launch(cluster)
         try:
-            peer.launch(cluster)
             m.launch(cluster).until(m.is_healthy, "there is no leader")
             m.write()
-            if not m.leads():
-                peer.stop()
-            else:
-                m.process.terminate()
-                m.process.wait()
         finally:
-            peer.stop()
+            peer.kill()
 
-    peer = bench.new_member(name="peer", member=Member)
-    bench.serve(life, bench.new_member())
-    bench.has_seen("founding", "vote", "own vote", "write", "rename data/member/restore-id.new data/member/restore-id")
+    flags = "--election-timeout", "50000"
+    m, peer = bench.new_member(*flags), bench.new_member(*flags, name="peer", member=Member)
+    m.peer, peer.peer = sorted((m.peer, peer.peer), key=lambda url: hashlib.sha1((url + "etcd-cluster").encode()).digest(),
+                               reverse=not is_candidate)
+    bench.serve(life, m)
+    bench.has_seen("founding", "write")
+
+
+def test_candidate(bench):
+    first_election(bench, True)
+    bench.has_seen("own vote")
+
+
+def test_voter(bench):
+    first_election(bench, False)
+    bench.has_seen("vote", "entry")
 
 
 def test_installed_snapshot(bench):

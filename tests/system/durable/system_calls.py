@@ -36,7 +36,7 @@ def needs_tracing():
     needs("strace")
     done = subprocess.run([*strace(os.devnull), "true"], capture_output=True, text=True, check=False)
     if done.returncode != 0 or "PTRACE_" in done.stderr and "not permitted" in done.stderr:
-        raise Skipped("strace may not trace here: " + done.stderr.strip())
+        raise Skipped("strace may not trace here: " + done.stderr.strip().rpartition("\n")[2])
 
 
 def unescape(text):
