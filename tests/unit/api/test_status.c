@@ -140,6 +140,33 @@ TEST(a_member_that_cannot_store_writes_is_not_up)
     ck_assert(says("1 of 2 members up") && says("its disk hangs") && says("\"lag\":null"));
 }
 
+/* The fake gives all other members one status, so this member is the one that differs. */
+TEST(advice_with_two_and_four_voters)
+{
+    uint8_t *troubles = &engine.own_status.report.troubles;
+    publish_other();
+    *troubles = TROUBLE_LOG_GONE;
+    ck_assert(says("restore that backup") && !says("copse member remove"));
+    *troubles = 0;
+    engine.leader = false;
+    ck_assert(says("Wait for the election"));
+
+    for (unsigned id = 1; id <= 2; id++) {
+        const struct command c = {
+            .kind = COMMAND_MEMBER_ADD,
+            .member = {.id = id,
+                       .name = SPAN("m"),
+                       .n_peer_urls = 1,
+                       .peer_urls = {id == 1 ? SPAN("http://m:1") : SPAN("http://m:2")}}};
+        unsigned indexes;
+        ck_assert_int_eq(member_apply(&engine.members, &c, &indexes), MEMBER_DONE);
+    }
+    *troubles = TROUBLE_LOG_GONE;
+    ck_assert(says("Wait for the election") && says("copse member remove"));
+    engine.leader = true;
+    ck_assert(says("3 of 4 members up; one more failure stops writes"));
+}
+
 TEST(both_sides_of_a_mismatch_are_named)
 {
     publish_other();
