@@ -22,6 +22,7 @@ TEST(of_command_with_options)
                      "   --sort           returns result in sorted order\n"
                      "   --recursive, -r  returns all key names recursively for the given path\n"
                      "   -p               append slash (/) to directories\n"
+                     "   --long, -l       also print the ttl and the value of each key\n"
                      "   --quorum, -q     require quorum for get request\n"
                      "   --consistent     the same as --quorum\n"
                      "   --at when        read the past: an index, a time (2026-03-02 14:00) or an "
