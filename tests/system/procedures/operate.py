@@ -39,7 +39,7 @@ def discover(site):
     eventually("curl -fs %s/readyz" % url)
     with Steps(site, "discovery") as steps:
         steps.cast(texts={"TOKEN-URL": steps.type(1)[ADMIN].strip()})
-        steps.type(2, 3)
+        steps.type(2, 3, 4, 5)
 
 
 def open_single_server(site):

@@ -15,8 +15,8 @@ def majority_of(site):
 
 def lose_disk(site, member):
     """The enabled service starts again without data. Whatever it acknowledges then must be in the cluster later."""
-    on(member.host, "systemctl stop copse && rm -rf /var/lib/copse/* /srv/copse-wal/* && systemctl start --no-block copse")
-    eventually(ssh(member.host, "journalctl -q _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID copse) | grep ."))
+    on(member.host, "systemctl stop copse && rm -rf /var/lib/copse/* /srv/copse-wal/*")
+    attempt(ssh(member.host, "timeout 5 systemctl start copse"))  # it may serve, refuse, or go on waiting for its cluster
 
 
 def reinstall(site, member):
