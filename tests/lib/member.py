@@ -1,5 +1,6 @@
 """A server as a real process, and the command line client."""
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
@@ -27,6 +28,14 @@ def copse(*words):
     """Exit status and all output of the program. A client, which names its --endpoints first, is as patient as the tests."""
     done = forks.run([os.environ["COPSE"], *(PATIENT if words[0] == "--endpoints" else ()), *words], environment(), text=False)
     return done.returncode, (done.stdout + done.stderr).decode("utf-8", "replace")
+
+
+def has_stopped(pid):
+    try:
+        states = [path.read_text().rpartition(") ")[2][0] for path in pathlib.Path("/proc/%d/task" % pid).glob("*/stat")]
+    except OSError:  # a thread has just ended
+        return False
+    return all(state in "TtZ" for state in states)
 
 
 class Member(Client):
@@ -95,7 +104,10 @@ class Member(Client):
         return response
 
     def signal(self, number):
+        """After SIGSTOP it returns only when all threads have stopped: on a busy machine, some go on working for a while."""
         self.process.send_signal(number)
+        if number == signal.SIGSTOP:
+            wait_for(lambda: has_stopped(self.process.pid), self.name + " does not stop")
 
     def ended(self):
         """Waits until it ends. Returns the exit status."""
