@@ -33,7 +33,7 @@ SHORT_RUN = "--steps", "8", "1"  # an upgrade, an undo beside a broken machine, 
 NEW_CLUSTER_ID_S = 30  # until running clients take it
 LEASE_S = 13  # until a lock from the backup has expired
 
-MEMBER_IS_REMOVED = r"warn member\.removed "
+MEMBER_IS_REMOVED = r"warn (member\.removed|http\.drain) "  # it never learns the result of a write that it has just forwarded
 ALL_ARE_AWAY = r"warn (http\.drain|leader\.missed) |^Error:  dest: .*(cluster is unavailable|server stopped)"
 CLUSTER_ID_IS_NEW = r"^Warning: (\S+ belongs to another cluster, and is skipped|the cluster \w+ has not answered for 30 s)"
 STEPS = []
