@@ -125,7 +125,9 @@ def tree_of(server):
     """All nodes without their times to live; None while one is about to expire."""
     nodes, waiting = {}, ["/"]
     while waiting:
-        top = json.loads(server.ask("GET", "/v2/keys%s?recursive=true" % quote(waiting.pop()))[1]).get("node", {})
+        top = json.loads(server.ask("GET", "/v2/keys%s?recursive=true" % quote(waiting.pop()))[1]).get("node")
+        if top is None:  # a hidden key has expired since it was found
+            return None
         found = [top]
         while found:
             node = found.pop()
