@@ -460,6 +460,7 @@ def test_a_stop_ends_watches_as_on_a_member():
     with fronted(holds) as (p, fake), open_stream(p, "/v2/keys/held?wait=true") as held:
         broken_off, timed = (p.stream("/v2/keys/a?wait=true" + more) for more in ("", "&timeout=3600"))
         wait_for(lambda: len(fake.got) == 3, "the member does not get all requests")
+        p.logs("server.serving")  # it takes requests a moment earlier, when a signal still gives up the start at once
         assert p.stop() == 0
         assert timed.read() == b"" and read_to(held, b'stops"}').startswith(b"HTTP/1.1 503")
         with contextlib.suppress(http.client.IncompleteRead):
