@@ -25,6 +25,7 @@ ISSUERS = {"valid": "ours", "revoked": "ours", "expired": "ours", "misnamed": "o
            "other": "other", "foreign": "foreign", "system": "system", "variable": "variable"}
 HASTY = "--heartbeat-interval", "10", "--election-timeout", "50"  # a stream is opened for the first message
 STORE = "/etc/ssl/certs"
+ROUNDS = 10
 
 
 def files_of(name):
@@ -62,6 +63,11 @@ class Switch(Relay):
         self.server = server
         super().__init__(("127.0.0.1", first))
         self.url = self.url.replace("http", "https")
+
+    def start(self, connection):
+        """A caller that has lost patience with its first connection opens a second, which must not overtake the first."""
+        wait_for(lambda: self.target[1] == self.server.port or not self.count_open(), "a response on the first connection")
+        super().start(connection)
 
     def rewrite(self, data):
         self.target = "127.0.0.1", self.server.port
@@ -130,11 +136,12 @@ class Row(contextlib.ExitStack):
     def has_reached_all(self):
         return all(server.paths or server.ended for server in self.servers)
 
-    def check(self, path):
+    def accepted(self, path):
+        """Returns the names of the servers that were asked for PATH. Fails if one that is not trusted has got any request."""
         wait_for(self.has_reached_all, "a connection to each server")
-        accepted = {server.name for server in self.servers if server.paths}
-        assert accepted == self.trusted, "it accepts %s, and refuses %s" % (sorted(accepted - self.trusted), sorted(self.trusted - accepted))
-        assert all(path in server.paths[0] for server in self.servers if server.paths), [server.paths for server in self.servers]
+        wrong = {server.name for server in self.servers if server.paths} - self.trusted
+        assert not wrong, "it accepts %s" % sorted(wrong)
+        return {server.name for server in self.servers if server.paths and path in server.paths[0]}
 
 
 # ---- the kinds of connection: each has all servers called, and returns a part of the path that it asks for ----
@@ -153,10 +160,8 @@ def client_sync(row):
 
 
 def client_choice(row):
-    """It may give up on a server after a second, so the command is repeated for one that should have been accepted."""
     lister = row.lister()
-    wait_for(lambda: row.client([lister], "get /k").ended() and row.has_reached_all() and
-             all(server.paths for server in row.servers if server.name in row.trusted), "a request to each trusted server")
+    wait_for(lambda: row.client([lister], "get /k").ended() and row.has_reached_all(), "a connection to each server")
     return "/v2/members"
 
 
@@ -173,8 +178,9 @@ def client_redirect(row):
 
 
 def client_check_of_a_silent_server(row):
+    """Without --recursive, the watch would open one more connection at once, to ask whether its key is a directory."""
     for switch in row.switches(row.trusted_mock(lambda request: request.rfile.read(1))):
-        row.client([switch.url], "--no-sync --timeout 1s watch /k")
+        row.client([switch.url], "--no-sync --timeout 1s watch --recursive /k")
     return "/version"
 
 
@@ -340,12 +346,23 @@ TABLE = [
 ]
 
 
+def check(kind, setting, trusted):
+    """Many connections give up a handshake after a second or two, which looks like a refusal. One request proves that a certificate is
+    accepted, so the row is repeated until each trusted server has had one. A request to any other server fails the test at once."""
+    missing = trusted & set(ISSUERS)
+    for _ in range(ROUNDS):
+        with Row(setting, trusted) as row:
+            missing -= row.accepted(kind(row))
+        if not missing:
+            return
+    raise AssertionError("it refuses %s" % sorted(missing))
+
+
 def case(kind, settings):
     def test():
         for setting, trusted in settings.items():
             try:
-                with Row(setting, trusted) as row:
-                    row.check(kind(row))
+                check(kind, setting, trusted)
             except AssertionError as e:
                 raise AssertionError('with "%s": %s' % (setting, e)) from e
     test.__name__ = kind.__name__
