@@ -39,7 +39,7 @@ def go_back(site, steps):
     move_data(site, "install -d -o copse own; mv member own/; echo %s%s >>%s" % (setting, OWN_DIRECTORY, file))
     for host in ADMIN, MACHINE, *site.members:
         on(address_of(host), "tar -x -f /mnt/copse-1.3.0.tar.gz -C /usr/local --strip-components=1 --wildcards '*/lib/*.so*'; ldconfig")
-    steps.cast(texts={"DIR=/var/lib/copse": "DIR=" + OWN_DIRECTORY})
+    steps.cast(texts={"DATA-DIR": OWN_DIRECTORY})
     steps.follow(1, print_settings)
     steps.type(2)
     steps.follow(3, install, "copse-1.3.0.tar.gz")
