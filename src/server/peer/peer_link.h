@@ -55,8 +55,8 @@ struct peer_link {
     unsigned tried;             /* URLs in a row without success */
     unsigned refused;           /* of these, since the last rest: where nobody listens */
     uint64_t retry_ms, backoff_ms;
-    bool hung; /* the peer has closed its side */
-    bool told; /* that it is down */
+    bool hung;     /* the peer has closed its side */
+    unsigned told; /* a bit for each peer_refusal that has had its warning since it was up */
 };
 
 /* Copies the URLs. One reference. */

@@ -136,7 +136,7 @@ static void note_up(struct stream_sender *n, struct peer_link *l)
     else
         share_socket(n, l, fd);
     log_info("peer.up", LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]));
-    l->told = false;
+    l->told = 0;
     l->tried = l->refused = 0;
     l->backoff_ms = 0;
     atomic_store(&l->refusal, REFUSAL_NONE);
@@ -144,11 +144,15 @@ static void note_up(struct stream_sender *n, struct peer_link *l)
     atomic_store_explicit(&l->up, true, memory_order_release);
 }
 
-/* One line when it goes away; the tries that follow are for whoever looks closely. */
+/* Warns once when the peer goes away, and once more for each cause that somebody must mend, such as
+ * a certificate. REFUSAL_OTHER is no such cause, because it is normal while members change. */
 static void tell_down(struct peer_link *l, const char *event, const char *reason)
 {
-    enum log_level level = l->told ? LOG_DEBUG : LOG_WARN;
+    enum peer_refusal refusal = atomic_load(&l->refusal);
+    unsigned cause = 1U << (refusal == REFUSAL_OTHER ? REFUSAL_NONE : refusal);
+    enum log_level level = (l->told & cause) != 0 ? LOG_DEBUG : LOG_WARN;
 
+    l->told |= cause | 1U << REFUSAL_NONE;
     log_at(level, event, LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]),
            LOG_S("reason", reason));
 }
@@ -207,7 +211,6 @@ static void end_of_stream(struct stream_sender *n, struct peer_link *l)
     } else {
         tell_down(l, was_up ? "peer.down" : "peer.unreachable", reason);
     }
-    l->told = true;
     hang_up(l);
     plan_retry(n, l, was_up && status == 0, rc == CURLE_COULDNT_CONNECT);
     if (status != 0)
@@ -263,7 +266,6 @@ static void take_probe(struct stream_sender *n, uint64_t id)
     if (l == NULL || !atomic_load_explicit(&l->up, memory_order_relaxed))
         return;
     tell_down(l, "peer.down", "it closed the connection");
-    l->told = true;
     hang_up(l);
     plan_retry(n, l, true, false);
 }

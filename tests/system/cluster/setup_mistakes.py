@@ -7,8 +7,9 @@ import re
 import subprocess
 import sys
 
-from lib.harness import PATIENCE_S, Skipped, needs, run
+from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.member import Member, Proxy, environment, free_url
+from lib.mock import Mock
 from lib.ports import refusing_port
 
 NO_LOCKS = "int flock(int fd, int how) { errno = ENOLCK; return -1; }"
@@ -65,6 +66,17 @@ def test_a_member_that_is_no_longer_alone_is_told_not_to_found():
                 assert m.start("--initial-cluster-state", state).log().count("member.would_found") == warnings
             assert "member.would_found" not in new.log()
             assert m.ctl("member", "add", "third", free_url(), status=None).stderr.count("alone") == 0
+
+
+def test_a_host_that_was_down_and_returns_as_etcd_is_named():
+    with Member() as m, Mock(lambda request: None) as host:
+        m.ctl("member", "add", "other", host.url)
+        m.logs("peer.unreachable")
+        host.answer = lambda request: request.reply(404, "404 page not found\n")
+        m.logs("it responds as etcd")
+        host.answer, accepted = lambda request: None, host.accepted
+        wait_for(lambda: host.accepted > accepted + 1, "the member does not retry")
+        assert m.log().count("peer.unreachable") == m.log().count("it responds as etcd") == 1, m.log()
 
 
 def test_members_that_were_all_wiped_are_told_how_to_begin_again():
