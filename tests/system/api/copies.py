@@ -15,7 +15,7 @@ from urllib.parse import quote, urlencode, urlsplit
 
 from lib import forks
 from lib.harness import PATIENCE_S, run, wait_for
-from lib.member import Etcd, Member, copse
+from lib.member import PATIENT, Etcd, Member, copse
 from lib.mock import Mock
 from lib.plain_program import plain_program
 
@@ -105,7 +105,7 @@ def test_hidden_directories_are_named():
 
 def test_hidden_keys_are_counted_or_carried():
     with Member() as a, Member() as b:
-        client(a, "history", "--keep", "1d", "/app")
+        client(a, *PATIENT, "history", "--keep", "1d", "/app")
         for key in "/app/certs/_.example.com.crt", "/app/_dir/x", "/app/y":
             put(a, key, value="1")
         at = str(a.put("/app/_dir/_bytes", "%FF"))

@@ -593,9 +593,16 @@ def test_a_removal_that_needs_its_subject_times_out():
         leader = g.leader()
         gone, away = (m for m in g.all if m is not leader)
         away.stop()
-        code, text = copse("--no-sync", "--endpoints", leader.url, "member", "remove", gone.name)  # with the default time limits
+
+        def remove(m, *limits):
+            """Repeats the command if its short time limits end it before it has listed the members: it has changed nothing then."""
+            def attempt():
+                code, text = copse("--no-sync", "--endpoints", leader.url, *limits, "member", "remove", m.name)
+                return "Error while verifying ID" not in text and (code, text)
+            return wait_for(attempt, "the client does not list the members in time")
+        code, text = remove(gone)  # with the default time limits
         assert code == 1 and "request timed out; keep the member running" in text, text
-        code, text = copse("--no-sync", "--endpoints", leader.url, "--total-timeout", "3s", "member", "remove", away.name)
+        code, text = remove(away, "--total-timeout", "3s")
         assert code == 1 and "context deadline exceeded" in text and "Keep the member running" in text, text
 
 

@@ -87,7 +87,9 @@ class FakeMember(Listener):
 def fronted(answer, *flags, mode="on"):
     """A proxy, and the FakeMember behind it."""
     with Cluster(0) as g, FakeMember(answer) as fake:
-        yield proxy_of(g, "--initial-cluster", "m=" + fake.url, *flags, mode=mode), fake
+        p = proxy_of(g, "--initial-cluster", "m=" + fake.url, *flags, mode=mode)
+        p.knows([fake])  # The proxy serves without endpoints if its first request for the members times out.
+        yield p, fake
 
 
 def raw(server, request):
@@ -223,6 +225,7 @@ def two_fakes(first_response):
     with Cluster(0) as g, FakeMember(lambda c, _: respond(a, c)) as a, FakeMember(lambda c, _: respond(b, c)) as b:
         a.urls = [a.url, b.url]
         p = proxy_of(g, "--initial-cluster", "m=" + a.url)
+        p.knows([a, b])
         first = order_of(p)[0]
         yield p
 

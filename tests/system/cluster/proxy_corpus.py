@@ -27,6 +27,7 @@ def test_with_each_spelling_of_a_boolean():
         g.all[0].name = "default"
         g.start()
         p = proxy_of(g)
+        p.knows(g.all[:1])
         for words in "True,False", "TRUE,FALSE", "t,f", "T,F", "1,0":
             replay(p.url, "--few", "--booleans", words)
 

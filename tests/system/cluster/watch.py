@@ -199,7 +199,12 @@ def test_classic_watches_without_a_leader():
         for client in clients:
             client.says(WARNING)
         for how in [], ["--forever"]:
-            assert "no leader" in left.ctl("watch", "--wait", "2s", *how, "/a", status=4).stderr
+            def refused(how=how):
+                """On a busy machine the two seconds may be over before the first response arrives."""
+                done = left.ctl("watch", "--wait", "2s", *how, "/a", status=None)
+                return "no leader" in done.stderr and done
+            done = wait_for(refused, "the client does not say that there is no leader")
+            assert done.returncode == 4, done
         for client in clients:  # so the change comes between two of their attempts
             client.send_signal(signal.SIGSTOP)
         g.start(*g.all[:2])
@@ -221,8 +226,9 @@ def test_a_member_that_has_not_caught_up_holds_a_classic_watch():
         alone.insist("/a", "old")
         for m in g.all:
             m.kill()
+        before = len(alone.log())  # After a slow start of the cluster, the log has that warning already.
         g.launch(alone)
-        alone.logs("leader.missed")
+        wait_for(lambda: "leader.missed" in alone.log()[before:], "the member does not miss its leader")
         assert alone.ask("GET", "/v2/keys/a?wait=true&timeout=9").json["index"] == 0
         assert WARNING not in alone.ctl("watch", "/a", status=4).stderr
         callers = [open_watch(alone, "/a", "wait=true", headers="Accept: */*\r\n") for _ in range(21)]
@@ -241,13 +247,19 @@ def test_a_member_that_has_not_caught_up_holds_a_classic_watch():
 
 
 def test_a_stop_and_a_lost_permission_break_a_classic_watch_off():
-    with Member() as m:
-        m.enable_accounts(ann=(["/a"], []))
-        for user, end in (("ann:annpw", lambda: m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "another"})),
-                          (m.user, m.stop)):
-            responses = [m.stream("/v2/keys/a?wait=true" + more, basic(user)) for more in ("", "&stream=true", "&timeout=3600")]
-            end()
-            assert [(r.status, is_broken_off(r)) for r in responses] == [(200, True), (200, True), (200, False)], user
+    def attempt():
+        """A stop closes all watches that have not ended after 0.7 seconds, so an attempt in which that happens is repeated."""
+        with Member() as m:
+            m.enable_accounts(ann=(["/a"], []))
+            for user, end in (("ann:annpw", lambda: m.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "another"})),
+                              (m.user, m.stop)):
+                responses = [m.stream("/v2/keys/a?wait=true" + more, basic(user)) for more in ("", "&stream=true", "&timeout=3600")]
+                end()
+                if "http.drain" in m.log():
+                    return False
+                assert [(r.status, is_broken_off(r)) for r in responses] == [(200, True), (200, True), (200, False)], user
+        return True
+    wait_for(attempt, "no stop ends its watches in time")
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import time
 
 from lib import forks
 from lib.harness import needs, run, wait_for
@@ -19,6 +20,7 @@ EVENT = '{"action":"set","node":{"key":"/k","value":"v","modifiedIndex":1,"creat
 REFUSED = "http://127.0.0.1:%d" % refusing_port()
 WRITE, LISTING = "PUT /v2/keys/k", "GET /v2/members"
 TRIES = 8  # of a choice in which chance has a part
+CHOICE_S = 0.9  # a little less than CHOICE_NS in src/client/common/client_choice.c
 
 
 class Server(Mock):
@@ -82,10 +84,16 @@ def test_a_member_with_a_quorum_is_preferred(top):
         ask(top, [given.url])
         assert given.count() + cut_off.count() == 1
         given.urls.append(good.url)
+
+        def write():
+            """Another member may get the write only if the client has waited in vain for the one with a quorum."""
+            begin = time.monotonic()
+            done = ask(top, [given.url])
+            assert good.count() or time.monotonic() - begin > CHOICE_S, (given.seen, cut_off.seen)
+            return done
         for _ in range(TRIES):
             good.seen.clear()
-            gets(good, WRITE, lambda: ask(top, [given.url]))
-        assert given.count() + cut_off.count() < TRIES / 2
+            gets(good, WRITE, write)
 
 
 def test_a_proxy_is_left_for_a_member_that_answers(top):
@@ -109,6 +117,7 @@ def test_commands_that_last_spread_over_the_members(top):
         given.urls = [given.url, other.url, stopped.url]
         for words, request in ("lock /k -- true", "POST /v2/leases"), ("get --wait 1m /k", "GET /v2/keys"), ("watch /k", "GET /v2/keys"):
             for server in other, given:
+                server.seen.clear()
                 gets(server, request, lambda words=words: ask(top, [given.url], words))
         assert set(stopped.seen) <= {LISTING}, stopped.seen
 

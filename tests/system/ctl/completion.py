@@ -9,8 +9,8 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, needs, run
-from lib.member import Member
+from lib.harness import PATIENCE_S, needs, run, wait_for
+from lib.member import PATIENT, Member
 from system.ctl.replay import DEAD, Api
 
 SCRIPTS = os.path.join(os.environ["TOP_SRCDIR"], "contrib", "completion")
@@ -97,22 +97,28 @@ def press_tab(server, shell, setup, lines):
                     data += os.read(ours, 4096)
                 return data.split(end)[0].decode()
 
+            def complete(typed):
+                os.write(ours, typed.encode() + b"\t\x14")
+                return read_until(b">>").split("<<")[-1]
+
+            def complete_from_server(typed):
+                """Presses Tab again if it adds nothing, because the completion waits only one second for the server."""
+                return wait_for(lambda: (got := complete(typed)).rstrip() != typed.rstrip() and got, "Tab adds nothing to " + typed)
+
             try:
                 os.write(ours, b"source ./rc\n")
                 read_until(b"ready>")
                 wrong = []
                 for line in lines:
                     line = line.replace("ASK", "copse --no-sync --endpoint URL").replace("URL", server.url).replace("DEAD", DEAD)
-                    os.write(ours, line.split("|")[0].encode() + b"\t\x14")
-                    got = read_until(b">>").split("<<")[-1]
+                    typed, added = line.split("|")
+                    got = complete_from_server(typed) if added and server.url in typed else complete(typed)
                     if got.rstrip() != line.replace("|", "") or got.endswith("/ "):
                         wrong.append((line, got))
                 assert not wrong, wrong
-                completed = {}
-                for code in SIGNS:
-                    os.write(ours, b"copse --no-sync --endpoint %s get /sign/%d/\t\x14" % (server.url.encode(), code))
-                    completed[code] = read_until(b">>").split("<<")[-1]
-                done = subprocess.run([shell[0], "-c", "\n".join(completed.values())], cwd=home, env=env, capture_output=True, check=False)
+                completed = {code: complete_from_server("copse --no-sync --endpoint %s get /sign/%d/" % (server.url, code)) for code in SIGNS}
+                script = "\n".join(line.replace("copse", " ".join(["copse", *PATIENT]), 1) for line in completed.values())
+                done = subprocess.run([shell[0], "-c", script], cwd=home, env=env, capture_output=True, check=False)
                 assert not {code: line for code, line in completed.items() if b"%d" % code not in done.stdout.split()}, done.stderr
             finally:
                 process.kill()

@@ -134,7 +134,9 @@ def test_discovery_and_proxy(bench):
         m.launch(service.ask("GET", "/new?size=1").text).logs("server.serving")
 
     def proxies(m):
-        m.launch("default=" + service.peer, "--proxy", "on").until((bench.home / "proxy/proxy/cluster").exists, "the proxy saves no members")
+        # The file appears during the start, when SIGTERM would still end the proxy before it has synced the directory.
+        m.launch("default=" + service.peer, "--proxy", "on").logs("server.serving")
+        m.until((bench.home / "proxy/proxy/cluster").exists, "the proxy saves no members")
 
     with Member() as service:
         m = bench.new_member()

@@ -5,6 +5,7 @@ tools/try-systemd has the real ones, and Patroni."""
 import contextlib
 import itertools
 import json
+import re
 import shlex
 import ssl
 import subprocess
@@ -31,6 +32,7 @@ wait
 """
 # The namespace has only one user, and each host's home directory is a directory of the test.
 SHELL = 'set -e; runuser() { shift 3; "$@"; }; scp() { cp -r "$2" "$LAN/${3%:}/"; }\n'
+VERIFY = "copse verify /var/lib/etcd/default"
 DEBIAN_PYTHON = "/usr/bin/python3"
 WATCHER = """
 import etcd, sys, time
@@ -65,6 +67,20 @@ class Host(Client):
     def identity(self):
         response = self.ask("GET", "/v2/members")
         return response.headers["X-Etcd-Cluster-Id"], response.json, self.own_id()
+
+    def change_accounts(self, path, body, user=None):
+        """Retries, because etcd fails during an election and until it has set its cluster version. A try that has failed may have
+        made the change nevertheless, and etcd then refuses to make it again."""
+        failures = []
+
+        def is_made():
+            response = self.try_ask("PUT", "/v2/auth/" + path, json.dumps(body), JSON, user)
+            if response.status == 0 or response.status >= 500:
+                failures.append(response)
+                return False
+            assert response.status in (200, 201) or failures and response.status in (400, 409), (path, response)
+            return True
+        wait_for(is_made, "etcd does not change " + path)
 
 
 class Site(contextlib.ExitStack):
@@ -118,7 +134,9 @@ class Site(contextlib.ExitStack):
     def write_on_all(self, value):
         for host in self.hosts:
             host.insist("/k", value)
+        index = self.hosts[-1].index()  # all writes have the same value, so only the index shows that a host has the last one
         for host in self.hosts:
+            wait_for(lambda h=host: h.index() >= index, host.name + " does not catch up")
             host.has("/k", value)
             wait_for(lambda h=host: sum(bool(m["clientURLs"]) for m in h.members()) >= len(self.hosts), host.name)
 
@@ -178,7 +196,8 @@ def test_five_members_with_a_wal_dir_and_the_wrong_host(lan):
         site.operator.attempt(MOVE, START)
         for host in rest:
             wait_for(lambda h=host: not h.machine.pid("copse"), "copse runs without data")
-        wait_for(lambda: "there is no leader" in site.problems(second), "the minority does not start")
+        for host in first, second:  # both must have started, because an earlier SIGTERM would make their stop fail
+            wait_for(lambda h=host: "there is no leader" in site.problems(h), "the minority does not start")
 
         site.operator.type(ANOTHER_BACKUP)
         site.choose(*site.hosts)
@@ -249,19 +268,21 @@ def test_tls_accounts_and_a_yaml_file_there_and_back(lan):
             site.must(host, "systemctl enable --now etcd")
         site.write_on_all("first")
         first = site.hosts[0]
-        for path, body, user in (("users/root", {"user": "root", "password": "secret"}, None), ("enable", {}, None),
-                                 ("roles/guest", {"role": "guest", "revoke": {"kv": {"read": ["/*"], "write": ["/*"]}}}, "root:secret")):
-            assert first.ask("PUT", "/v2/auth/" + path, json.dumps(body), JSON, user).status in (200, 201), path
+        for path, body in (("users/root", {"user": "root", "password": "secret"}), ("enable", {}),
+                           ("roles/guest", {"role": "guest", "revoke": {"kv": {"read": ["/*"], "write": ["/*"]}}})):
+            first.change_accounts(path, body, "root:secret")
         for host in site.hosts:
             host.user = "root:secret"
         site.variables = "COPSE_CLIENT_CA_FILE=%s COPSE_USERNAME=root:secret" % (made / "ca.pem")
         first.insist("/deleted", "x")
         first.insist("/_hidden/key", "from etcd")
+        site.write_on_all("last")  # the host that makes the backup must have these writes too
         identities = site.identities()
         site.move()
         assert Client(first.url, tls=first.tls_context).ask("GET", "/v2/keys/k").status == 401
 
-        assert first.ask("DELETE", "/v2/keys/deleted").status == 200
+        assert first.get("/deleted") == "x"
+        wait_for(lambda: first.try_ask("DELETE", "/v2/keys/deleted").status in (200, 404), "copse deletes no key")
         first.insist("/new", "from copse")
         first.insist("/_hidden/key", "from copse")
         site.operator.type(GO_BACK)
@@ -275,18 +296,32 @@ def test_tls_accounts_and_a_yaml_file_there_and_back(lan):
 
 def test_a_host_refuses_after_copse_has_a_leader(lan):
     """Only etcd's last leader has a write that was never acknowledged. It is slow to notice that its followers are gone."""
+    def last_term(host):
+        return int(re.search(r", term (\d+)", site.must(host, VERIFY))[1])
+
+    def leave_the_leader_alone():
+        """Returns False if the followers have elected another leader before their stop, as they do when the leader stalls."""
+        for host in others:
+            site.must(host, "systemctl start etcd")
+        site.write_on_all("first")
+        site.make_leader(leader, *site.hosts)
+        site.operator.type(MOVE, STOP_ETCD, STOP_ETCD)
+        return last_term(leader) >= last_term(others[-1]) and leader.leads()
+
     with Site(lan, 3) as site:
         *others, leader = site.hosts
         leader.settings["ELECTION_TIMEOUT"] = "50000"
         site.start_etcd()
-        site.make_leader(leader, *site.hosts)
         site.operator.type(MOVE, last=CHECK_SETTINGS)
         site.choose(*others)
-        site.operator.type(MOVE, STOP_ETCD, BACK_UP)
+        wait_for(leave_the_leader_alone, "etcd does not keep its leader")
+        site.operator.type(MOVE, BACK_UP, BACK_UP)
         with leader.connect() as s:
             s.sendall(b"PUT /v2/keys/unacknowledged?value=x HTTP/1.1\r\nHost: a\r\n\r\n")
-            wait_for(lambda: "\n2 keys" in site.must(leader, "copse verify /var/lib/etcd/default"), "the leader does not log the write")
+            wait_for(lambda: "\n2 keys" in site.must(leader, VERIFY), "the leader does not log the write")
         leader.machine.power_off()  # a stop would wait for two of its election timeouts
+        # That waits only for the unit's shell, and an etcd that is killed during a sync keeps its lock until the sync ends.
+        wait_for(lambda: "etcd is running" not in site.run(leader.name, VERIFY).stderr, "etcd keeps its lock")
         site.must(others[-1], "scp -r takeover %s:" % leader.name)
         site.choose(*site.hosts)
         site.operator.type(MOVE, STOP_ETCD, STOP_ETCD)
@@ -404,13 +439,14 @@ def test_an_election_between_the_stops_does_no_harm(lan):
             host.settings["SNAPSHOT_COUNT"] = "1"
         site.start_etcd()
         first.insist("/lease", "x&ttl=100000")
-        assert first.ask("PUT", "/v2/auth/users/ann", json.dumps({"user": "ann", "password": "a", "roles": []}), JSON).status == 201
+        first.change_accounts("users/ann", {"user": "ann", "password": "a", "roles": []})
         site.write_on_all("last")
         identities = site.identities()
         site.operator.type(MOVE, last=STOP_ETCD, on=[first.name])
         site.operator.type(MOVE, last=CHECK_SETTINGS, on=[host.name for host in others])
         term = int(others[0].ask("GET", "/v2/keys/k").headers["X-Raft-Term"])
-        site.make_leader(next(host for host in others if not host.leads()), *others)
+        for host in others:  # both lead in turn, because a leader that responds late cannot be told from a follower
+            site.make_leader(host, *others)
         for host in others:
             wait_for(lambda h=host: int(h.try_ask("GET", "/v2/keys/k?quorum=true").headers.get("X-Raft-Term", 0)) > term, "no election")
         site.choose(*others, first)
