@@ -154,6 +154,20 @@ class Client:
     def watchers(self):
         return self.ask("GET", "/v2/stats/store").json["watchers"]
 
+    def change_accounts(self, path, body, user=None):
+        """Retries, because a change fails during an election, and in etcd until it has set its cluster version. A try that has failed
+        may have made the change nevertheless, and the server then refuses to make it again."""
+        failures = []
+
+        def is_made():
+            response = self.try_ask("PUT", "/v2/auth/" + path, body, user=user)
+            if response.status == 0 or response.status >= 500:
+                failures.append(response)
+                return False
+            assert response.status in (200, 201) or failures and response.status in (400, 409), (path, response)
+            return True
+        wait_for(is_made, "the server does not change " + path)
+
     def enable_accounts(self, **rights):
         """Turns accounts on, and goes on as root:rootpw. Guests may do nothing. ann=(READ, WRITE), two lists of patterns, makes
         the user ann:annpw."""
@@ -163,6 +177,5 @@ class Client:
             if name != "guest":
                 steps.append(("users/" + name, {"user": name, "password": name + "pw", "roles": [name]}))
         for path, body in steps + [("enable", None)]:
-            response = self.ask("PUT", "/v2/auth/" + path, body)
-            assert response.status in (200, 201), (path, response)
+            self.change_accounts(path, body, "root:rootpw")
         self.user = "root:rootpw"

@@ -210,7 +210,7 @@ def test_the_password_is_changed():
     def change_password(site):
         site.member.enable_accounts(ann=(["/k"], []))
         site.watch_before(user="ann:annpw")
-        assert site.member.ask("PUT", "/v2/auth/users/ann", {"user": "ann", "password": "another"}).status == 200
+        site.member.change_accounts("users/ann", {"user": "ann", "password": "another"})
         site.others[0].user = site.member.user
     compare(change_password, may_fail=("",))  # etcd never ends a watch whose permission is gone
 

@@ -68,20 +68,6 @@ class Host(Client):
         response = self.ask("GET", "/v2/members")
         return response.headers["X-Etcd-Cluster-Id"], response.json, self.own_id()
 
-    def change_accounts(self, path, body, user=None):
-        """Retries, because etcd fails during an election and until it has set its cluster version. A try that has failed may have
-        made the change nevertheless, and etcd then refuses to make it again."""
-        failures = []
-
-        def is_made():
-            response = self.try_ask("PUT", "/v2/auth/" + path, json.dumps(body), JSON, user)
-            if response.status == 0 or response.status >= 500:
-                failures.append(response)
-                return False
-            assert response.status in (200, 201) or failures and response.status in (400, 409), (path, response)
-            return True
-        wait_for(is_made, "etcd does not change " + path)
-
 
 class Site(contextlib.ExitStack):
     """The hosts of one case, and their operator."""
