@@ -63,10 +63,13 @@ static bool read_here(unsigned n)
     static struct quorum_read reads[TURNS_MAIL + 1];
     fx.n_opened = 0;
     wait_for_sleep();
+    /* Without the lock, a timer could wake the engine, which would take a part of the reads. */
+    pthread_mutex_lock(&fx.engine->turns.lock);
     for (unsigned i = 0; i < n; i++) {
         reads[i] = (struct quorum_read){.done = on_confirmed};
         ck_assert(engine_read(fx.engine, &reads[i]));
     }
+    pthread_mutex_unlock(&fx.engine->turns.lock);
     engine_ring(fx.engine);
     wait_for(&fx.n_opened, n);
     for (unsigned i = 0; i < n; i++)
