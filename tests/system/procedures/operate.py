@@ -35,7 +35,7 @@ def set_up(site, uses_discovery):
 
 def discover(site):
     url = "http://%s:2379" % ADMIN
-    sh("systemd-run -u registry copse serve --data-dir /root/registry --listen-client-urls %s --advertise-client-urls %s" % (url, url))
+    sh("systemd-run -u registry copse serve --data-dir /var/lib/registry --listen-client-urls %s --advertise-client-urls %s" % (url, url))
     eventually("curl -fs %s/readyz" % url)
     with Steps(site, "discovery") as steps:
         steps.cast(texts={"TOKEN-URL": steps.type(1)[ADMIN].strip()})
