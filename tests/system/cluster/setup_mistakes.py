@@ -79,6 +79,18 @@ def test_a_host_that_was_down_and_returns_as_etcd_is_named():
         assert m.log().count("peer.unreachable") == m.log().count("it responds as etcd") == 1, m.log()
 
 
+def test_a_host_that_was_down_and_returns_with_a_foreign_certificate_is_named():
+    needs("openssl")
+    with Member() as m:
+        subprocess.run([os.environ["TOP_SRCDIR"] + "/tools/dev-certs", m.dir + "/certs"], check=True, capture_output=True)
+        with Mock(lambda request: None, tls=(m.dir + "/certs/server.pem", m.dir + "/certs/server-key.pem")) as host:
+            host.serve = lambda connection: None
+            m.ctl("member", "add", "other", host.url)
+            m.logs("peer.unreachable")
+            del host.serve
+            wait_for(lambda: re.search("peer.unreachable.*certificate", m.log()), "the member does not name the certificate")
+
+
 def test_members_that_were_all_wiped_are_told_how_to_begin_again():
     with Member() as m:
         wiped = Member("--initial-cluster-state", "existing", top=m.dir, name="wiped")
