@@ -17,7 +17,7 @@ from etcd_dirs import answers, ask, check_keys, copse, unpack, without_ttl
 
 from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import Etcd, Member
-from lib.released_program import NEWEST, released_program
+from lib.released_program import released_program
 
 ROOT, ANN = "root:top secret", "ann:a secret"
 
@@ -176,7 +176,7 @@ def test_any_writes_come_over():
 
 def test_the_last_release_restores_a_backup_of_etcd():
     """Releases up to 1.4.0 do not know its record of etcd's members."""
-    released = released_program(NEWEST)
+    released = released_program("1.4.0")
     with tempfile.TemporaryDirectory() as top:
         backup, new = os.path.join(top, "backup"), os.path.join(top, "new")
         copse("backup", "--data-dir", os.path.join(unpack("cluster-3.4", top), "m1"), "--backup-dir", backup)
