@@ -8,7 +8,6 @@
 #include "client/program/program.h"
 #include "client/lease/lease.h"
 #include "cli/lock/lock_job.h"
-#include "client/lease/lock_timing.h"
 #include "cli/lock/wait_for_lock.h"
 
 #include <poll.h>
@@ -28,7 +27,6 @@
 
 struct holder {
     struct lease *lease;
-    struct lock_timing timing;
     struct lock_job job;
     int timer;
     bool no_sync, debug, refused, lost;
@@ -52,34 +50,29 @@ static void do_duties(struct holder *h)
     struct pollfd errors = {.fd = STDERR_FILENO, .events = POLLOUT};
 
     h->lease->client->debug = h->debug && poll(&errors, 1, 0) == 1;
-    while ((duty = lock_timing_duty(&h->timing, lease_clock_ns())) != LOCK_WAIT) {
+    while ((duty = lock_timing_duty(&h->lease->timing, lease_clock_ns())) != LOCK_WAIT) {
         if (duty == LOCK_RENEW)
             lease_renew(h->lease);
         else
             lose(h, duty == LOCK_KILL ? SIGKILL : SIGTERM);
     }
     lock_job_continue(&h->job);
-    lease_timer_set(h->timer, lock_timing_next(&h->timing));
+    lease_timer_set(h->timer, lock_timing_next(&h->lease->timing));
 }
 
 static void wait_for_events(struct holder *h)
 {
     const int fds[] = {h->job.signals, h->timer};
-    uint64_t sent_ns = 0;
 
-    switch (lease_wait(h->lease, fds, CP_COUNT(fds), &sent_ns)) {
+    switch (lease_wait(h->lease, fds, CP_COUNT(fds))) {
     case LEASE_RENEWED:
-        lock_timing_renewed(&h->timing, sent_ns);
         if (!h->no_sync)
             lease_follow_members(h->lease);
         break;
-    case LEASE_FAILED:
-        lock_timing_failed(&h->timing, lease_clock_ns(), lease_has_other(h->lease));
-        break;
     case LEASE_REFUSED:
         h->refused = true;
-        lock_timing_refused(&h->timing, lease_clock_ns());
         break;
+    case LEASE_FAILED:
     case LEASE_NOTHING:
         break;
     }
@@ -140,13 +133,11 @@ static bool give_back(struct session *s, struct lease *l, bool lost)
     return held;
 }
 
-static enum exit_status run_with(struct session *s, struct lease *l, uint64_t sent_ns,
-                                 const char *const *command)
+static enum exit_status run_with(struct session *s, struct lease *l, const char *const *command)
 {
     struct holder h = {
         .lease = l, .no_sync = opts_flag(s->global, "no-sync"), .debug = s->client.debug};
 
-    lock_timing_begin(&h.timing, l->ttl_s, sent_ns);
     fence_add(buf_as_span(&l->key), l->created_index);
 
     int errnum = hold(&h, command);
@@ -191,7 +182,6 @@ static bool joins_pull(struct session *s, const char *word)
 enum exit_status lock_run(struct session *s, const struct opts *o)
 {
     struct lease l = {0};
-    uint64_t sent_ns = 0;
     enum exit_status status = check_arguments(o);
 
     s->client.spreads = true;
@@ -201,9 +191,9 @@ enum exit_status lock_run(struct session *s, const struct opts *o)
         return (enum exit_status)program_explain(
             o->args[1], program_exec(&(struct program){.command = o->args + 1}));
     if (status == EXIT_FINE)
-        status = wait_for_lock(s, o, &l, &sent_ns);
+        status = wait_for_lock(s, o, &l);
     if (status == EXIT_FINE)
-        status = run_with(s, &l, sent_ns, o->args + 1);
+        status = run_with(s, &l, o->args + 1);
     lease_fini(&l);
     return status;
 }

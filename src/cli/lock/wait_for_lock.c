@@ -148,11 +148,11 @@ static void wait_for_end(struct waiting *w, uint64_t index)
 }
 
 /* A lock that took long to get is given back: its time may be over before the first renewal. */
-static bool is_fresh(const struct session *s, struct lease *l, uint64_t sent_ns)
+static bool is_fresh(const struct session *s, struct lease *l)
 {
     struct fail f = {0};
 
-    if (lease_clock_ns() - sent_ns < (uint64_t)(l->ttl_s * NS_PER_S / 3))
+    if (lease_clock_ns() < l->timing.next_ns)
         return true;
     (void)lease_give_back(l, opts_int(s->global, "total-timeout"), 0, &f);
     fail_fini(&f);
@@ -170,8 +170,7 @@ static enum exit_status give_up(const struct waiting *w, int64_t wait_ns, const 
     return EXIT_LOCK_BUSY;
 }
 
-enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct lease *l,
-                               uint64_t *sent_ns)
+enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct lease *l)
 {
     int64_t wait_ns = opts_int(o, "wait");
     struct waiting w = {.session = s,
@@ -190,9 +189,8 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
             outlast(&w, &f);
             continue;
         }
-        *sent_ns = lease_clock_ns();
         if (lease_take(l, &s->client, w.key, w.ttl_ns / NS_PER_S, opts_text(o, "value"), &f) == 0) {
-            if (is_fresh(s, l, *sent_ns))
+            if (is_fresh(s, l))
                 status = EXIT_FINE;
         } else if (f.code == V2_NODE_EXIST) {
             if (!w.examined)

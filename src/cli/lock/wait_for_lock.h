@@ -4,8 +4,7 @@
 #include "client/common/session.h"
 #include "client/lease/lease.h"
 
-/* Takes the lock O->args[0] with the options ttl, wait and value. EXIT_FINE with L filled and
- * *SENT_NS, from when on it is ours; or a status with the reason printed, EXIT_LOCK_BUSY when the
- * time is over. */
-enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct lease *l,
-                               uint64_t *sent_ns) CP_MUST_CHECK;
+/* Takes the lock O->args[0] with the options ttl, wait and value. EXIT_FINE with L filled, or a
+ * status with the reason printed, EXIT_LOCK_BUSY when the time is over. */
+enum exit_status wait_for_lock(struct session *s, const struct opts *o,
+                               struct lease *l) CP_MUST_CHECK;

@@ -68,10 +68,8 @@ static int take_over(struct registration *r, struct fail *f)
 
     int rc = lease_take_over(&r->lease, r->session, r->key, r->value, f);
 
-    if (rc == 0) {
+    if (rc == 0)
         r->state = REGISTRATION_HELD;
-        lock_timing_begin(&r->timing, r->lease.ttl_s, 0); /* its time may be nearly over */
-    }
     return rc;
 }
 
@@ -190,13 +188,9 @@ static enum exit_status add_key(struct registration *r, struct fail *f)
     if (!r->knows_members)
         r->knows_members = session_find_members(s, f) == 0;
     fail_clear(f);
-
-    uint64_t sent_ns = lease_clock_ns();
-
     session_start_clock(s);
     if (lease_take(&r->lease, &s->client, r->key, r->ttl_s, r->value, f) == 0) {
         r->state = REGISTRATION_HELD;
-        lock_timing_begin(&r->timing, r->ttl_s, sent_ns);
         tell_registered(r);
     } else if (f->code == V2_NODE_EXIST) {
         meet_existing_key(r, f);
@@ -219,9 +213,10 @@ enum exit_status registration_keep(struct registration *r, uint64_t *next_ns)
 
     if (r->state != REGISTRATION_HELD && lease_clock_ns() >= r->retry_ns)
         status = add_key(r, &f);
-    if (r->state == REGISTRATION_HELD && lock_timing_take_renewal(&r->timing, lease_clock_ns()))
+    if (r->state == REGISTRATION_HELD &&
+        lock_timing_take_renewal(&r->lease.timing, lease_clock_ns()))
         lease_renew(&r->lease);
-    *next_ns = r->state == REGISTRATION_HELD ? r->timing.next_ns : r->retry_ns;
+    *next_ns = r->state == REGISTRATION_HELD ? r->lease.timing.next_ns : r->retry_ns;
     fail_fini(&f);
     return status;
 }
@@ -230,18 +225,14 @@ enum exit_status registration_keep(struct registration *r, uint64_t *next_ns)
 
 static void wait_for_renewal(struct registration *r, const int *fds, size_t count)
 {
-    uint64_t sent_ns = 0;
-
-    switch (lease_wait(&r->lease, fds, count, &sent_ns)) {
+    switch (lease_wait(&r->lease, fds, count)) {
     case LEASE_RENEWED:
-        lock_timing_renewed(&r->timing, sent_ns);
         if (r->told != OBSTACLE_NONE)
             tell_registered(r);
         if (!opts_flag(r->session->global, "no-sync"))
             lease_follow_members(&r->lease);
         break;
     case LEASE_FAILED:
-        lock_timing_failed(&r->timing, lease_clock_ns(), lease_has_other(&r->lease));
         if (!lease_has_other(&r->lease))
             tell_obstacle(r, OBSTACLE_CLUSTER, r->lease.code, &r->lease.why);
         break;

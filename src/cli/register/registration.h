@@ -8,7 +8,6 @@
 #pragma once
 
 #include "client/lease/lease.h"
-#include "client/lease/lock_timing.h"
 
 struct registration {
     struct session *session;
@@ -17,8 +16,7 @@ struct registration {
     /* private; zero at the start */
     enum { REGISTRATION_UNKNOWN, REGISTRATION_ABSENT, REGISTRATION_HELD } state;
     struct lease lease; /* while it is held */
-    struct lock_timing timing;
-    uint64_t retry_ns; /* of lease_clock_ns: no attempt to add or remove the key before */
+    uint64_t retry_ns;  /* of lease_clock_ns: no attempt to add or remove the key before */
     bool knows_members, has_worked;
     enum registration_obstacle {
         OBSTACLE_NONE,

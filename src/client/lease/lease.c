@@ -90,9 +90,10 @@ static int ask(struct lease *l, const struct client_request *like, struct event_
     return rc;
 }
 
-/* Makes `l` the lease of this node. */
-static void hold(struct lease *l, const json_t *node)
+/* Makes `l` the lease of this node. Its time to live began at `since_ns` or later. */
+static void hold(struct lease *l, const json_t *node, uint64_t since_ns)
 {
+    lock_timing_begin(&l->timing, l->ttl_s, since_ns);
     buf_clear(&l->key);
     buf_span(&l->key, node_text(node, "key"));
     l->created_index = node_number(node, "createdIndex");
@@ -106,6 +107,7 @@ static int obtain(struct lease *l, const char *key, const char *method, struct b
                   struct fail *f)
 {
     struct event_reply e;
+    uint64_t sent_ns = lease_clock_ns();
 
     buf_printf(&l->key, "%s", key[0] != '\0' ? key : "/");
 
@@ -121,7 +123,7 @@ static int obtain(struct lease *l, const char *key, const char *method, struct b
         lease_fini(l);
         return rc;
     }
-    hold(l, e.node);
+    hold(l, e.node, sent_ns);
     event_reply_fini(&e);
     return 0;
 }
@@ -197,7 +199,7 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
     if (rc == 0 && l->ttl_s == 0)
         rc = refuse(f, V2_KEY_NOT_FOUND);
     if (rc == 0)
-        hold(l, e.node);
+        hold(l, e.node, 0); /* its time may be nearly over */
     event_reply_fini(&e);
     return rc;
 }
@@ -302,7 +304,7 @@ static void pin(struct client *c, const char *endpoint)
     }
 }
 
-enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uint64_t *sent_ns)
+enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count)
 {
     struct http_exchange *exchange = http_many_poll(l->many, fds, count);
 
@@ -311,9 +313,14 @@ enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uin
 
     enum lease_outcome outcome = judge(l, exchange);
 
-    *sent_ns = exchange->sent_ns;
-    if (outcome == LEASE_RENEWED)
+    if (outcome == LEASE_RENEWED) {
+        lock_timing_renewed(&l->timing, exchange->sent_ns);
         pin(l->client, exchange->call.endpoint);
+    } else if (outcome == LEASE_FAILED) {
+        lock_timing_failed(&l->timing, lease_clock_ns(), lease_has_other(l));
+    } else {
+        lock_timing_refused(&l->timing, lease_clock_ns());
+    }
     return outcome;
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include "client/common/session.h"
+#include "client/lease/lock_timing.h"
 
 /* pull --lock sets it to KEY@N for its commands. N is the fencing number, or 0 without the lock. */
 #define LEASE_PULL_VARIABLE "COPSE_PULL_LOCK"
@@ -13,6 +14,7 @@ struct lease {
     uint64_t created_index; /* the fencing number */
     uint64_t written_index; /* of the last write of the key that we know of */
     int64_t ttl_s;
+    struct lock_timing timing; /* kept up to date here; the holder only asks it what to do */
     /* of renewals */
     struct http_many *many;
     size_t failed;   /* attempts since the last success */
@@ -62,9 +64,8 @@ bool lease_is_gone(const struct fail *f);
 void lease_renew(struct lease *l);
 /* Whether there is a server that has not failed since the last success. */
 bool lease_has_other(const struct lease *l);
-/* Waits for the outcome of a renewal, or until one of the descriptors is readable. *SENT_NS: when
- * it was sent. */
-enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count, uint64_t *sent_ns);
+/* Waits for the outcome of a renewal, or until one of the descriptors is readable. */
+enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count);
 /* After a success: asks now and then for the members, which may all be replaced while a lease is
  * held. Takes a sixth of the time to live at most. */
 void lease_follow_members(struct lease *l);

@@ -143,13 +143,11 @@ static void take_failure(struct locker *l, const struct fail *f)
 static void take(struct locker *l)
 {
     struct fail f = {0};
-    uint64_t sent_ns = lease_clock_ns();
 
     set_wakeable(l, false);
     client_start_clock(&l->session.client, REQUEST_NS);
     if (lease_take(&l->lease, &l->session.client, l->settings->lock.ptr, TTL_S,
                    l->settings->holder.ptr, &f) == 0) {
-        lock_timing_begin(&l->timing, TTL_S, sent_ns);
         tell(l, OUTCOME_SAME, NULL);
     } else if (f.code == V2_NODE_EXIST) {
         find_taken(l, SPAN(""));
@@ -165,13 +163,11 @@ static void take_over(struct locker *l)
 {
     struct fail f = {0};
     bool has_servers = follow_members(l, &f);
-    uint64_t sent_ns = lease_clock_ns();
 
     client_start_clock(&l->session.client, REQUEST_NS);
     if (has_servers && lease_resume(&l->lease, &l->session.client, l->settings->lock.ptr, TTL_S,
                                     l->kept, &f) == 0) {
         l->kept = 0;
-        lock_timing_begin(&l->timing, TTL_S, sent_ns);
         tell(l, OUTCOME_SAME, NULL);
     } else if (lease_is_gone(&f)) {
         l->kept = 0;
@@ -227,26 +223,24 @@ static void lose(struct locker *l)
 static void renew(struct locker *l)
 {
     const int fds[] = {l->wake_fd, l->timer};
-    uint64_t end_ns = l->timing.renewed_ns + l->timing.ttl_ns, sent_ns = 0;
+    uint64_t end_ns = l->lease.timing.renewed_ns + l->lease.timing.ttl_ns;
 
     if (l->has_told_held != (lease_clock_ns() < end_ns))
         tell(l, l->has_told_held ? OUTCOME_MISSING : OUTCOME_SAME, NULL);
     set_wakeable(l, false);
-    if (lock_timing_take_renewal(&l->timing, lease_clock_ns()))
+    if (lock_timing_take_renewal(&l->lease.timing, lease_clock_ns()))
         lease_renew(&l->lease);
-    lease_timer_set(l->timer, num_min(l->timing.next_ns, l->has_told_held ? end_ns : UINT64_MAX));
-    switch (lease_wait(&l->lease, fds, CP_COUNT(fds), &sent_ns)) {
+    lease_timer_set(l->timer,
+                    num_min(l->lease.timing.next_ns, l->has_told_held ? end_ns : UINT64_MAX));
+    switch (lease_wait(&l->lease, fds, CP_COUNT(fds))) {
     case LEASE_RENEWED:
-        lock_timing_renewed(&l->timing, sent_ns);
         if (!opts_flag(l->session.global, "no-sync"))
             lease_follow_members(&l->lease);
-        break;
-    case LEASE_FAILED:
-        lock_timing_failed(&l->timing, lease_clock_ns(), lease_has_other(&l->lease));
         break;
     case LEASE_REFUSED:
         lose(l);
         break;
+    case LEASE_FAILED:
     case LEASE_NOTHING:
         break;
     }

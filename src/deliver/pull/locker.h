@@ -12,7 +12,6 @@
 #pragma once
 
 #include "client/lease/lease.h"
-#include "client/lease/lock_timing.h"
 #include "deliver/pull/link.h"
 
 /* A zeroed locker does nothing. */
@@ -38,7 +37,6 @@ struct locker {
     unsigned pauses; /* of half a second, for which the lock must still be free */
     uint64_t given_back_ms;
     struct lease lease; /* held if it has a client */
-    struct lock_timing timing;
     int timer;
 };
 
