@@ -38,7 +38,8 @@ json_t *history_ask(struct session *s, struct key_request *r, struct fail *f)
     json_t *root = NULL;
 
     r->route = "/v2/history";
-    session_start_clock(s);
+    if (!s->client.is_patient)
+        session_start_clock(s);
 
     int rc = key_request_exchange(s, r, &reply, f);
 

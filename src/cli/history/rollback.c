@@ -48,7 +48,7 @@ static json_t *ask(struct rollback *r, struct key_request *request)
 
 static json_t *plan(struct rollback *r)
 {
-    struct key_request request = {0};
+    struct key_request request = {.is_dry_run = true};
 
     buf_printf(&request.query, "dryRun%s", r->dry_run ? "" : "&keys");
     if (r->to.len > 0)
@@ -258,6 +258,9 @@ static enum exit_status roll_back(struct rollback *r, const struct opts *o)
 {
     json_t *response = NULL;
 
+    /* The server may need long to compare two large trees. */
+    r->session->client.is_patient = true;
+    client_stop_clock(&r->session->client);
     r->planned = plan(r);
     if (r->dry_run)
         response = json_incref(r->planned);

@@ -125,7 +125,7 @@ static void describe(const struct client *c, const struct endpoint *to, const ch
 
 static bool is_change(const struct client_request *r)
 {
-    return strcmp(r->method, "GET") != 0;
+    return strcmp(r->method, "GET") != 0 && !r->is_dry_run;
 }
 
 void client_begin(const struct client *c, const struct endpoint *to, const struct client_request *r,

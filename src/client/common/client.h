@@ -50,6 +50,7 @@ struct client_request {
     bool lines; /* see http_call */
     bool prompt; /* its head must come in time, even if it waits */
     bool renews; /* a lease, which must not wait for client_find_live */
+    bool is_dry_run; /* it changes nothing, so it is repeated like a GET */
     const char *header;
 };
 

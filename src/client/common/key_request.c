@@ -57,6 +57,7 @@ int key_request_exchange(struct session *s, const struct key_request *r, struct 
         .content_type = "application/x-www-form-urlencoded",
         .bare_failure = r->bare_failure,
         .wait = r->wait,
+        .is_dry_run = r->is_dry_run,
         .header = r->header,
     };
 

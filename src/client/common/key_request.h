@@ -16,6 +16,7 @@ struct key_request {
     bool has_form;     /* a form goes along, perhaps an empty one */
     bool bare_failure; /* see client_request */
     bool wait;
+    bool is_dry_run;
 };
 
 /* Append `name=value` to a query or form. */
