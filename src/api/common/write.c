@@ -139,6 +139,8 @@ void api_write_reply(struct proposal **p, struct api_reply *out)
     *p = NULL;
     *out = (struct api_reply){0};
     write->reply(write, out);
+    if (done->code == V2_OK) /* from here on, nothing may replace the reply by a refusal */
+        out->changed = true;
     for (unsigned i = 0; i < done->txn.n; i++)
         event_unref(done->txn.results[i]);
     mem_free(done->txn.results);
