@@ -90,24 +90,33 @@ static int64_t certificate_end_s(const struct secure *secure)
     return end_s;
 }
 
-/* glibc keeps free memory that lies between blocks in use, in the arena of each thread. With large
- * values, that grows to several times the data. So growth is a reason to trim, as the limit is. */
-static bool is_trim_due(const struct resources *r, uint64_t bytes)
+static bool is_far_above(uint64_t bytes, uint64_t base_bytes)
 {
-    return bytes > r->memory.limit_bytes / 100 * TRIM_PERCENT ||
-           bytes > r->trimmed_bytes + num_max(r->trimmed_bytes / 4, TRIM_GROWTH_BYTES);
+    return bytes > base_bytes + num_max(base_bytes / 4, TRIM_GROWTH_BYTES);
 }
 
-static uint64_t measure_memory(struct resources *r, uint64_t data_bytes)
+/* glibc keeps free memory that lies between blocks in use, in the arena of each thread. With large
+ * values, or after a mass delete, that is several times the data. So there are three reasons to
+ * trim: the process is near its limit, the process has grown, or the store has shrunk. */
+static bool is_trim_due(const struct resources *r, uint64_t bytes, uint64_t store_bytes)
+{
+    return bytes > r->memory.limit_bytes / 100 * TRIM_PERCENT ||
+           is_far_above(bytes, r->trimmed_bytes) || is_far_above(r->store_peak_bytes, store_bytes);
+}
+
+static uint64_t measure_memory(struct resources *r, const struct engine_figures *figures)
 {
     uint64_t bytes = memory_resident(), now_ns = clock_mono_ns(&clock_system);
-    if (is_trim_due(r, bytes) && now_ns >= r->trim_ns) {
+    uint64_t store_bytes = figures->now[FIGURE_MEMORY_BYTES];
+    r->store_peak_bytes = num_max(r->store_peak_bytes, store_bytes);
+    if (is_trim_due(r, bytes, store_bytes) && now_ns >= r->trim_ns) {
         mem_trim();
         r->trim_ns = now_ns + (clock_mono_ns(&clock_system) - now_ns) * REST_PER_TRIM;
         bytes = r->trimmed_bytes = memory_resident();
+        r->store_peak_bytes = store_bytes;
     }
     r->trimmed_bytes = num_min(r->trimmed_bytes, bytes);
-    memory_budget_measured(&r->memory, bytes, data_bytes);
+    memory_budget_measured(&r->memory, bytes, figures->now[FIGURE_DATA_BYTES]);
     if (memory_is_exhausted(&r->memory))
         log_seldom(LOG_WARN, "memory.exhausted", LOG_U("resident_bytes", bytes),
                    LOG_U("limit_bytes", r->memory.limit_bytes),
@@ -121,7 +130,7 @@ uint64_t resources_measure(struct resources *r, struct engine *engine, const str
 {
     struct engine_figures figures;
     engine_figures(engine, &figures);
-    uint64_t resident_bytes = measure_memory(r, figures.now[FIGURE_DATA_BYTES]);
+    uint64_t resident_bytes = measure_memory(r, &figures);
     engine_measured(engine, resident_bytes > 0 ? resident_bytes : REPORT_UNKNOWN,
                     num_min(disk_free_bytes(dir->wal), disk_free_bytes(dir->snap)),
                     certificate_end_s(secure));

@@ -10,10 +10,11 @@ struct engine;
 
 struct resources {
     struct memory_budget memory;
-    uint64_t allowed_bytes; /* by the machine, the control group and the resource limits */
-    uint64_t trim_ns;       /* monotonic: the heap is not trimmed again before this */
-    uint64_t trimmed_bytes; /* the least resident memory since the last trim */
-    uint64_t files_ms;      /* monotonic: the files are not looked for again before this */
+    uint64_t allowed_bytes;    /* by the machine, the control group and the resource limits */
+    uint64_t trim_ns;          /* monotonic: the heap is not trimmed again before this */
+    uint64_t trimmed_bytes;    /* the least resident memory since the last trim */
+    uint64_t store_peak_bytes; /* the most memory of the store since the last trim */
+    uint64_t files_ms;         /* monotonic: the files are not looked for again before this */
 };
 
 /* Reads --max-memory and sets up the heap for it. Call it before threads start. 0 or ERR_USAGE. */

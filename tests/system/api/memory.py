@@ -84,5 +84,17 @@ def test_free_memory_is_returned_at_growth():
         wait_for(lambda: s.resident_kib() < before_kib, "the gaps stay resident")
 
 
+def test_free_memory_is_returned_after_a_mass_delete():
+    """The keys that stay lie between the others, so the heap cannot simply shrink."""
+    with Member() as s:
+        empty_kib = s.resident_kib()
+        for batch in range(100):
+            keys = ["/gone/%d/%d" % (batch, i) for i in range(4000)] + ["/kept/%d" % batch]
+            same(s.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": key, "value": "v" * 100} for key in keys]})[0], 200, "a batch")
+        full_kib = s.resident_kib()
+        same(s.ask("DELETE", "/v2/keys/gone?recursive=true")[0], 200, "the delete")
+        wait_for(lambda: s.resident_kib() - empty_kib < (full_kib - empty_kib) / 2, "the deleted keys stay resident")
+
+
 if __name__ == "__main__":
     sys.exit(run())
