@@ -146,16 +146,24 @@ static bool refuse_duplicate(struct document *d, const struct document_node *fir
     return document_refuse_text(d, "duplicate name: ", second->name, where);
 }
 
-bool document_check_names(struct document *d, const struct document_node *map)
+const struct document_node **document_sort_children(const struct document_node *map, size_t *count)
 {
     const struct document_node **sorted =
         mem_alloc(map->count * sizeof(const struct document_node *));
-    size_t count = 0;
+
+    *count = 0;
+    DOCUMENT_EACH (child, map)
+        sorted[(*count)++] = child;
+    qsort(sorted, *count, sizeof(const struct document_node *), by_name_and_line);
+    return sorted;
+}
+
+bool document_check_names(struct document *d, const struct document_node *map)
+{
+    size_t count;
+    const struct document_node **sorted = document_sort_children(map, &count);
     bool good = true;
 
-    DOCUMENT_EACH (child, map)
-        sorted[count++] = child;
-    qsort(sorted, count, sizeof(const struct document_node *), by_name_and_line);
     for (size_t i = 1; good && i < count; i++) {
         if (span_eq(sorted[i - 1]->name, sorted[i]->name))
             good = refuse_duplicate(d, sorted[i - 1], sorted[i]);

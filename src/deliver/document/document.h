@@ -73,6 +73,8 @@ static inline bool document_is_container(const struct document_node *node)
     for (const struct document_node *child = (parent) + 1; (child) < (parent) + (parent)->count;   \
          (child) += (child)->count)
 
+/* Returns the children in the order of their names. The caller frees the array. */
+const struct document_node **document_sort_children(const struct document_node *map, size_t *count);
 /* Whether there is more than maps and lists. */
 bool document_has_values(const struct document_node *top);
 

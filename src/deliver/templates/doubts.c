@@ -1,11 +1,13 @@
 #include "deliver/templates/doubts.h"
 
 #include "base/json/jsonw.h"
+#include "base/mem.h"
 #include "client/tree/key_path.h"
 #include "deliver/templates/nested_json.h"
 #include "deliver/templates/secrets.h"
 
 #include <ctype.h>
+#include <stdlib.h>
 
 /* A whole value that was a secret has no text that a warning could show. */
 static void warn_at(struct document *d, const struct document_node *node, const char *text)
@@ -84,21 +86,30 @@ static bool is_in_word(char c)
     return isalnum((unsigned char)c) || c == '_' || c == '.' || c == '$';
 }
 
+/* The nodes at the top of a document, sorted by name. */
+struct top_level {
+    const struct document_node **nodes;
+    size_t count;
+};
+
+static int compare_name(const void *name, const void *node)
+{
+    return span_cmp(*(const struct span *)name, (*(const struct document_node *const *)node)->name);
+}
+
 /* Whether `word`, such as base or site.port, begins with a name at the top other than `own`. */
-static bool names_other_value(const struct document_node *top, const struct document_node *own,
+static bool names_other_value(const struct top_level *top, const struct document_node *own,
                               struct span word)
 {
     struct span name = span_cut(&word, '.');
+    const struct document_node *const *found =
+        bsearch(&name, top->nodes, top->count, sizeof(const struct document_node *), compare_name);
 
-    DOCUMENT_EACH (child, top) {
-        if (name.len > 0 && child != own && span_eq(child->name, name))
-            return true;
-    }
-    return false;
+    return name.len > 0 && found != NULL && *found != own;
 }
 
 /* Looks at the words between {{ and }}, or {% and %}, but not at strings and filters. */
-static bool has_reference(const struct document_node *top, const struct document_node *node)
+static bool has_reference(const struct top_level *top, const struct document_node *node)
 {
     const char *text = node->text.ptr;
     bool is_in_braces = false;
@@ -128,16 +139,22 @@ static bool has_reference(const struct document_node *top, const struct document
 
 void doubts_of_references(const struct recipe *recipe, struct document *d)
 {
+    struct top_level top;
+
+    if (d->count == 0)
+        return;
+    top.nodes = document_sort_children(d->nodes, &top.count);
     for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
         bool is_template =
             recipe->has_template &&
             key_path_is_within(node->place.origin, span_of(recipe->keys[recipe->template]));
 
-        if (!is_template && has_reference(d->nodes, node))
+        if (!is_template && has_reference(&top, node))
             warn_at(d, node,
                     "this value names another one in braces, but values are not rendered; "
                     "combine them in the template");
     }
+    mem_free(top.nodes);
 }
 
 void doubts_of_numbers(struct document *d)
