@@ -38,7 +38,7 @@ def assert_reads(r, reader, command, values):
     wanted = {"V%d" % i: value for i, value in enumerate(values)}
     r.store({"a.json": json.dumps(wanted)})
     r.delivered(*ENV, "@/a.json")
-    done = subprocess.run(["env", *command], cwd=r.home, capture_output=True, check=False)
+    done = subprocess.run(["env", *command], cwd=r.home, env={"PATH": os.environ["PATH"]}, capture_output=True, check=False)
     if done.returncode in (77, 127):
         raise Skipped("%s is not installed" % reader)
     assert done.returncode == 0 and wanted.items() <= json.loads(done.stdout).items(), done
