@@ -127,8 +127,10 @@ void help_command(struct buf *out, const char *program, const struct ctl_command
 {
     add_title(out, program, group, c);
     buf_printf(out, "%s %s\n", c->defs_count > 0 ? " [command options]" : "", c->arguments);
-    if (c->example != NULL)
-        buf_printf(out, "\nEXAMPLE:\n   %s %s\n", program, c->example);
+    if (c->examples[0] != NULL)
+        buf_printf(out, "\nEXAMPLE%s:\n", c->examples[1] != NULL ? "S" : "");
+    for (size_t i = 0; i < CP_COUNT(c->examples) && c->examples[i] != NULL; i++)
+        buf_printf(out, "   %s %s\n", program, c->examples[i]);
     if (c->description != NULL)
         buf_printf(out, "\nDESCRIPTION:\n   %s\n", c->description);
     if (c->defs_count == 0)

@@ -76,7 +76,7 @@ const struct ctl_command admin_commands[] = {
      "   settings. A single server needs no backup. Ids, names, URLs and the index stay.\n\n"
      "   Exit status: 0 success, 1 failure, 2 invalid arguments.",
      DEFS(restore_defs), .takes = 1, .run = restore_run, .is_offline = true,
-     .example = "restore monday.backup --data-dir /var/lib/copse"},
+     .examples = {"restore monday.backup --data-dir /var/lib/copse"}},
     {0},
 };
 

@@ -99,9 +99,9 @@ const struct ctl_command keys_commands[] = {
      "Sends the JSON of the file, or of standard input, and prints the response.\n"
      "   The manual describes both in doc/api.md.",
      .takes = 1, .run = txn_run,
-     .example = "txn <<<'{\"if\": [{\"key\": \"/lead\", \"exists\": false}],\n"
-                "      \"then\": [{\"action\": \"set\", \"key\": \"/lead\", \"value\": \"a\"},\n"
-                "               {\"action\": \"set\", \"key\": \"/term\", \"value\": \"1\"}]}'"},
+     .examples = {"txn <<<'{\"if\": [{\"key\": \"/lead\", \"exists\": false}],\n"
+                  "      \"then\": [{\"action\": \"set\", \"key\": \"/lead\", \"value\": \"a\"},\n"
+                  "               {\"action\": \"set\", \"key\": \"/term\", \"value\": \"1\"}]}'"}},
     {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs),
      CHANGES_KEY("create", .is_dir = true)},
     {"setdir", "make a new directory, also in place of a key", "<key>",

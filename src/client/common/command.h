@@ -38,7 +38,9 @@ struct ctl_command {
     const void *variant;            /* for a run that several commands share; or NULL */
     const struct ctl_command *subs; /* of a group, which has no run of its own */
     bool is_no_transaction;         /* writes, and cannot depend on COPSE_FENCE */
-    const char *example;            /* a command line, without the name of the program; or NULL */
+    /* One or two command lines, without the name of the program. A test runs each:
+     * tests/system/ctl/help_examples.py. */
+    const char *examples[2];
     /* Ends with an empty row; or NULL. Options that no group names come first. */
     const struct option_group *option_groups;
     /* Asks no server, so it refuses global options. Wrong words end with EXIT_OFFLINE_ARGUMENTS. */

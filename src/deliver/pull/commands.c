@@ -43,8 +43,8 @@ const struct ctl_command pull_commands[] = {
      .arguments = "<key> <dest>",
      .description =
          "Replaces <dest> in one step. With --format, --render or --template, - prints instead.",
-     .example =
-         "pull --watch --check 'nginx -t' --reload 'nginx -s reload' /cfg/nginx /etc/nginx/site",
+     .examples =
+         {"pull --watch --check 'nginx -t' --reload 'nginx -s reload' /cfg/nginx /etc/nginx/site"},
      DEFS(pull_options),
      .option_groups = pull_steps,
      .takes = 2,

@@ -379,6 +379,6 @@ const struct ctl_command push_commands[] = {
      "   Readers see all of them or none. With --canary, machines that run pull --watch try the\n"
      "   change first, and it is written only if all of them pass.",
      DEFS(push_options), .takes = 2, .run = push_run,
-     .example = "push --git --delete --canary 1 repo /cfg"},
+     .examples = {"push --git --delete --canary 1 repo /cfg"}},
     {0},
 };

@@ -295,7 +295,8 @@ const struct ctl_command render_commands[] = {
          "Prints the files, or writes them to <out>, which must be missing or an empty directory.\n"
          "   With --config-file, the only argument is <out>. It decrypts only with\n"
          "   --decrypt on the command line.",
-     .example = "render --config-file repo/pull/web.yaml --host lb2 --git --from repo=/cfg --diff",
+     .examples =
+         {"render --config-file repo/pull/web.yaml --host lb2 --git --from repo=/cfg --diff"},
      DEFS(render_options),
      .option_groups = render_steps,
      .takes = 1, /* so that a misspelt option never becomes <out> */

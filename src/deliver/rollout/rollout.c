@@ -215,7 +215,7 @@ static const struct opt_def rollout_options[] = {
 const struct ctl_command rollout_commands[] = {
     {.name = "rollout",
      .text = "show which machines have pulled the latest change",
-     .example = "rollout --wait 5m /status/web",
+     .examples = {"rollout --wait 5m /status/web"},
      .arguments = "[<directory>]",
      .description =
          "Reads the reports of pull --report at every depth of <directory>, or of " REPORT_DIRECTORY

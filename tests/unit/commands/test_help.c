@@ -39,8 +39,8 @@ TEST(with_example_and_groups)
         {.name = "at", .kind = OPT_BOOL, .text = "three"},
     };
     static const struct option_group groups[] = {{"A", "at report"}, {"B", "absent"}, {0}};
-    const struct ctl_command c = {"go",       "text",           "<key>", NULL,
-                                  DEFS(defs), .example = "go /a", .option_groups = groups};
+    const struct ctl_command c = {
+        "go", "text", "<key>", NULL, DEFS(defs), .examples = {"go /a"}, .option_groups = groups};
     struct buf text = {0};
 
     help_command(&text, "copse", NULL, &c);
