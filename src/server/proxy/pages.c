@@ -109,6 +109,8 @@ bool page_own(struct exchange *x)
     else if (!is_for_metrics && host_is_refused(p->conf.host_names, &x->conn, buf_as_span(&h->host),
                                                 url_without_authority(buf_as_span(&h->target))))
         refuse_host(x);
+    else if ((livez || metrics) && request_head_has_method(h, "OPTIONS"))
+        respond(x, 200, "", fixed("")); /* as on a member; HAProxy checks with this method */
     else if (p->conf.readonly && !reads)
         respond(x, 501, "", fixed(""));
     else if (!metrics && !livez && !request_head_has_path(h, "/v2/config/local/proxy"))
