@@ -35,12 +35,12 @@ static void *ask(void *directory_check)
     fail_fini(&f);
     event_reply_fini(&e);
     key_request_fini(&r);
+    session_close(&c->session); /* or the connection would last as long as the watch */
     return NULL;
 }
 
 static void release(struct directory_check *c)
 {
-    session_close(&c->session);
     close(c->cancel_fd);
     mem_free(c);
 }
@@ -65,6 +65,7 @@ struct directory_check *directory_check_start(const struct session *s, const str
     http_wake_on(c->session.client.http, cancel_fd);
     if (thread_start(&c->thread, "check", ask, c, &e) == 0)
         return c;
+    session_close(&c->session);
     release(c);
     return NULL;
 }
