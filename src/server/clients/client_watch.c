@@ -380,6 +380,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
     s->worker = w;
     s->client = client_of(k->conn);
     s->client->watch = s;
+    s->is_go_client = k->is_go_client;
     s->spoke_s = w->loop.now_s;
     s->end_ns = UINT64_MAX;
     if (k->conn->input_ended)
@@ -454,7 +455,10 @@ void client_watch_drain(struct client_watch *s)
         reply_unavailable(client->request, CAUSE_STOPPED);
         return;
     }
-    watch_stream_interrupt(&s->stream, s->worker->complete);
+    if (s->is_go_client)
+        watch_stream_end(&s->stream, s->worker->complete);
+    else
+        watch_stream_interrupt(&s->stream, s->worker->complete);
     follow_phase(s);
     httpd_stream_wake(&client->conn);
     if (httpd_stream_is_stalled(&client->conn))

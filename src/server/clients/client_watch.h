@@ -21,6 +21,7 @@ struct client_watch {
 
     /* The client. */
     struct client *client; /* NULL: it has gone. It has a request until the head is sent */
+    bool is_go_client;     /* see user_agent_is_go */
     struct event *sending; /* the line that httpd has, or NULL */
     size_t stalled_bytes;  /* its part of those of the server */
     uint64_t spoke_s;      /* when a line was queued last, monotonic */

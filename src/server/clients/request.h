@@ -23,6 +23,7 @@ struct request {
     bool other_site;        /* or that it is of another origin */
     bool for_other_cluster; /* X-Copse-Cluster-Id is not this member's */
     bool is_own_client;     /* see user_agent_is_copse */
+    bool is_go_client;      /* see user_agent_is_go */
     bool takes_events;      /* a browser wants /v2/watch as server-sent events */
     struct span path_query; /* without scheme and host */
     struct span host;       /* what the target names, else the header */

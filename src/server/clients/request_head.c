@@ -185,6 +185,7 @@ bool request_head_take(struct request *k, const struct httpd_head *head)
     if (head->target.ptr[0] != '/')
         k->host = host_of_request(head);
     k->is_own_client = user_agent_is_copse(head);
+    k->is_go_client = user_agent_is_go(head);
     k->takes_events =
         span_starts(k->path_query, SPAN("/v2/watch")) && user_agent_takes_events(head);
     return true;

@@ -168,7 +168,9 @@ enum httpd_next answer_next(struct answer *a, struct httpd_bytes *piece)
     /* A watch whose member has gone ends as if its time were over, and the client asks again,
      * unless that client would take the end for a change. Half an event, or a part of anything
      * else, must not look whole. */
-    bool may_end_early = a->in_lines && !a->within_line && !a->request->outlasts_outage;
+    bool asks_again =
+        !a->request->outlasts_outage || (a->request->is_go_client && a->conn->worker->draining);
+    bool may_end_early = a->in_lines && !a->within_line && asks_again;
 
     return a->whole || may_end_early ? HTTPD_END : HTTPD_ABORT;
 }

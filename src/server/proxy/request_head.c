@@ -95,6 +95,7 @@ static void note_classic_watch(struct request_head *h, const struct httpd_head *
     h->event_a_chunk =
         keys_parse(&request, SPAN(""), query, &keys) == V2_OK && keys.kind == KEYS_WATCH;
     h->outlasts_outage = keys.outlasts_outage;
+    h->is_go_client = user_agent_is_go(head);
     keys_request_fini(&keys);
 }
 

@@ -11,6 +11,7 @@ struct request_head {
     bool is_read;       /* it may be sent twice */
     bool is_watch, is_event_source;
     bool outlasts_outage; /* as in watch_spec: it must not end as a success without an event */
+    bool is_go_client;    /* see user_agent_is_go */
     bool event_a_chunk; /* some clients of /v2/keys take a chunk for a document */
 };
 
