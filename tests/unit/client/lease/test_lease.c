@@ -67,7 +67,7 @@ static void assert_counts_from_request(struct server *s, const struct lease *l)
 /* With _i, the lease is one that an earlier process has left. */
 TEST(a_holder_counts_its_ttl_from_the_request, .times = 2)
 {
-    struct client c = {.http = http_new(&(struct http_tls){0})};
+    struct client c = {.http = http_new(&(struct http_tls){"", "", "", "", false})};
     struct server s;
     struct lease l;
     struct fail f = {0};
