@@ -2,8 +2,11 @@
 #include "base/json/jsonw.h"
 
 #include "base/clock.h"
+#include "base/num.h"
 
 #include <stdbool.h>
+
+#define MIXED_BYTES 16 /* more is faster for binary data, and slower for text */
 
 enum byte_class {
     CLEAN = 0,
@@ -47,31 +50,22 @@ size_t jsonw_clean_bytes(struct span s)
     return skip_clean((const unsigned char *)s.ptr, 0, s.len);
 }
 
-static void add_escape(struct buf *b, unsigned char c)
-{
-    static const char hex[] = "0123456789abcdef";
+#define ESCAPE_BYTES_MAX 6
+#define ESCAPE(text)     {text, sizeof(text) - 2}
+#define CODE(hex)        [0x##hex] = ESCAPE("\\u00" #hex)
 
-    switch (c) {
-    case '"':
-    case '\\':
-        buf_char(b, '\\');
-        buf_char(b, (char)c);
-        return;
-    case '\n':
-        buf_lit(b, "\\n");
-        return;
-    case '\r':
-        buf_lit(b, "\\r");
-        return;
-    case '\t':
-        buf_lit(b, "\\t");
-        return;
-    default:
-        buf_lit(b, "\\u00");
-        buf_char(b, hex[c >> 4]);
-        buf_char(b, hex[c & 15]);
-    }
-}
+/* What a byte becomes outside a valid UTF-8 sequence. The entry of a clean byte is all zeros. */
+static const struct escape {
+    char text[ESCAPE_BYTES_MAX + 1];
+    unsigned char extra_bytes; /* the length of the text, less one */
+} escapes[256] = {
+    CODE(00), CODE(01), CODE(02), CODE(03), CODE(04), CODE(05), CODE(06), CODE(07),
+    CODE(08), CODE(0b), CODE(0c), CODE(0e), CODE(0f), CODE(10), CODE(11), CODE(12),
+    CODE(13), CODE(14), CODE(15), CODE(16), CODE(17), CODE(18), CODE(19), CODE(1a),
+    CODE(1b), CODE(1c), CODE(1d), CODE(1e), CODE(1f), CODE(26), CODE(3c), CODE(3e),
+    ['\t'] = ESCAPE("\\t"), ['\n'] = ESCAPE("\\n"), ['\r'] = ESCAPE("\\r"),
+    ['"'] = ESCAPE("\\\""), ['\\'] = ESCAPE("\\\\"), [0x80 ... 0xff] = ESCAPE("\\ufffd"),
+};
 
 static bool is_continuation(unsigned char c)
 {
@@ -104,42 +98,50 @@ size_t jsonw_wide_len(const unsigned char *p, size_t left)
     return left >= 4 && is_continuation(p[3]) ? 4 : 0;
 }
 
+/* Writes the characters that begin in the next few bytes from AT on, and returns the offset after
+ * them. The processor cannot predict the class of a byte in binary data, so single bytes are
+ * written without a branch on it. */
+static size_t add_mixed(struct buf *b, const unsigned char *p, size_t at, size_t len)
+{
+    size_t end = num_min(len, at + MIXED_BYTES);
+
+    buf_reserve(b, (end - at) * ESCAPE_BYTES_MAX + sizeof(struct escape));
+
+    char *out = b->ptr + b->len;
+
+    while (at < end) {
+        unsigned char c = p[at], next = p[at + (at + 1 < len)];
+        bool may_be_wide = ((c << 8 | next) & 0xc0c0) == 0xc080;
+        size_t n = may_be_wide ? jsonw_wide_len(p + at, len - at) : 0;
+
+        if (n == 0) {
+            memcpy(out, &escapes[c], sizeof(struct escape));
+            *out = class_of[c] == CLEAN ? (char)c : '\\';
+            out += escapes[c].extra_bytes + 1;
+            n = 1;
+        } else if (n == 3 && c == 0xe2 && next == 0x80 && (p[at + 2] | 1) == 0xa9) {
+            out = mempcpy(out, p[at + 2] == 0xa8 ? "\\u2028" : "\\u2029", ESCAPE_BYTES_MAX);
+        } else {
+            out = mempcpy(out, p + at, n);
+        }
+        at += n;
+    }
+    b->len = (size_t)(out - b->ptr);
+    return at;
+}
+
 void jsonw_str(struct buf *b, struct span s)
 {
     const unsigned char *p = (const unsigned char *)s.ptr;
-    size_t run = 0; /* first byte not yet written */
-    size_t at = 0;
 
     buf_reserve(b, s.len + 2);
     buf_char(b, '"');
-    while ((at = skip_clean(p, at, s.len)) < s.len) {
-        size_t n = 1;
+    for (size_t at = 0; at < s.len;) {
+        size_t end = skip_clean(p, at, s.len);
 
-        if (class_of[p[at]] == WIDE) {
-            n = jsonw_wide_len(p + at, s.len - at);
-
-            bool separator =
-                n == 3 && p[at] == 0xe2 && p[at + 1] == 0x80 && (p[at + 2] | 1) == 0xa9;
-
-            if (n > 0 && !separator) {
-                at += n;
-                continue;
-            }
-        }
-        buf_span(b, span_from((struct span){s.ptr, at}, run));
-        if (class_of[p[at]] == ESCAPED) {
-            add_escape(b, p[at]);
-        } else if (n == 0) {
-            buf_lit(b, "\\ufffd");
-            n = 1;
-        } else {
-            buf_lit(b, "\\u202");
-            buf_char(b, p[at + 2] == 0xa8 ? '8' : '9');
-        }
-        at += n;
-        run = at;
+        buf_add(b, p + at, end - at);
+        at = end < s.len ? add_mixed(b, p, end, s.len) : end;
     }
-    buf_span(b, span_from(s, run));
     buf_char(b, '"');
 }
 
@@ -154,7 +156,7 @@ void jsonw_text(struct buf *b, struct span s)
         if (p[at] >= 0x20 && p[at] != '"' && p[at] != '\\')
             continue;
         buf_span(b, span_from((struct span){s.ptr, at}, run));
-        add_escape(b, p[at]);
+        buf_add(b, escapes[p[at]].text, escapes[p[at]].extra_bytes + 1U);
         run = at + 1;
     }
     buf_span(b, span_from(s, run));
