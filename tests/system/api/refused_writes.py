@@ -1,0 +1,129 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""HTTP 429, 503 and 507 promise that nothing was done, so clients such as `curl --retry` repeat the request. Each route that writes
+is tried under each shortage that leads to these statuses, with a large response where the route can have one."""
+import contextlib
+import itertools
+import json
+import sys
+
+from system.api import missing_permission
+
+from lib import quick_passwords
+from lib.client import Client, basic
+from lib.harness import run, wait_for
+from lib.member import Member, free_url
+
+LARGE = "v" * 20000
+TRIAL = {"if": [{"key": "/try", "treeIndex": 0}], "then": [{"action": "set", "key": "/try/a", "value": "1"}]}
+
+
+def writes(m):
+    """Prepares the member, and returns a request that succeeds on it for each way to write."""
+    assert m.ask("PUT", "/v2/history/app", "bytes=1000000").status == 201
+    for key in "/app/a", "/set", "/refresh", "/delete", "/txn":
+        m.put(key, LARGE)
+    m.put("/app/a", "new")
+    lease = m.ask("POST", "/v2/leases/lock", "ttl=3600&value=" + LARGE).json["node"]["createdIndex"]
+    trial = m.ask("POST", "/v2/trials", TRIAL).json["id"]
+    m.enable_accounts(ann=(["/%d/%s" % (i, "p" * 100) for i in range(200)], []))
+    return [
+        ("PUT", "/v2/keys/set", "value=1"),
+        ("PUT", "/v2/keys/new?raw", LARGE),
+        ("PUT", "/v2/keys/refresh", "refresh=true&ttl=3600"),
+        ("PATCH", "/v2/keys/count", "incr=1"),
+        ("POST", "/v2/keys/queue", "value=1"),
+        ("POST", "/v2/txn", {"then": [{"action": "set", "key": "/txn"}, {"action": "set", "key": "/other"}]}),
+        ("POST", "/v2/leases/second", "ttl=3600"),
+        ("PUT", "/v2/leases/lock", "createdIndex=%d" % lease),
+        ("POST", "/v2/history/app", None),
+        ("PUT", "/v2/history/more", "bytes=100000"),
+        ("POST", "/v2/trials", json.loads(json.dumps(TRIAL).replace("/try", "/again"))),
+        ("PUT", "/v2/trials/%d" % trial, {"machines": ["/status/m"], "if": TRIAL["if"]}),
+        *((method, "/new", None) for method in ("GET", "PUT", "POST")),
+        ("PUT", "/v2/auth/roles/ann", {"role": "ann", "grant": {"kv": {"write": ["/a"]}}}),
+        ("PUT", "/v2/auth/users/bob", {"user": "bob", "password": "x", "roles": ["ann"]}),
+        ("PUT", "/v2/members/" + m.own_id(), {"peerURLs": [m.peer, free_url()]}),
+        *(("DELETE", path, None) for path in (
+            "/v2/keys/delete", "/v2/leases/lock?createdIndex=%d" % lease, "/v2/history/app", "/v2/trials/%d" % trial,
+            "/v2/auth/users/ann", "/v2/auth/roles/ann", "/v2/auth/enable")),
+        ("PUT", "/v2/auth/enable", None),
+    ]
+
+
+# The first two need more members, and have short responses. The third changes no data.
+LEFT_OUT = {("POST", "/v2/members"), ("DELETE", "/v2/members/1"), ("PUT", "/config/local/log")}
+
+
+def state(m):
+    """Changes of accounts and members take an index too. Trials and rules of history need not."""
+    response = m.ask("GET", "/v2/keys/none?quorum=true")
+    trials = [(trial["id"], trial.get("machines")) for trial in m.read("/v2/trials")["trials"]]
+    return response.headers["X-Etcd-Index"], trials, [m.ask("GET", "/v2/history/%s?keys&limit=1" % key).status for key in ("app", "more")]
+
+
+def statuses(m, requests, send):
+    found = set()
+    for request in requests:
+        before = state(m)
+        response = send(*request)
+        assert response.status < 300 or response.status in (429, 503, 507) and state(m) == before, (request[:2], response)
+        found.add(response.status)
+    return found
+
+
+def test_no_room_for_bodies():
+    with Member("--max-memory", "64M") as m, m.connect() as upload:
+        requests = writes(m)
+        upload.sendall(b"PUT /v2/keys/slow?raw HTTP/1.1\r\nHost: a\r\nContent-Length: 9500000\r\n\r\n" + b"v" * 9000000)
+        wait_for(lambda: m.ask("GET", "/v2/keys/set").status == 503, "the upload does not fill the room")
+        assert 503 in statuses(m, requests, m.ask)
+
+
+def test_no_room_for_data():
+    with Member("--max-memory", "64M") as m:
+        # The key history gives way to new data, so no change is left to roll back.
+        requests = [request for request in writes(m) if request[:2] != ("POST", "/v2/history/app")]
+        names = itertools.count()
+
+        def fill():
+            for size in 200000, 5000, 100, 0:
+                wait_for(lambda: m.ask("PUT", "/v2/keys/fill/%d?raw" % next(names), "v" * size).status == 507, "no limit", pause_s=0.001)
+        found = set()
+        for request in requests:
+            fill()
+            found |= statuses(m, [request], m.ask)
+        assert 507 in found
+
+
+def test_too_many_wrong_passwords():
+    """Tries come back with time, so a request may also pass."""
+    with Member() as m, contextlib.ExitStack() as guesses:
+        requests = writes(m)[:-2]  # these turn authentication off and on
+        m.change_accounts("users/eve", {"user": "eve", "password": "evepw", "roles": ["root"]})
+        eve, numbers = Client(m.url, "eve:evepw"), itertools.count()
+
+        def is_shut_out():
+            guess = guesses.enter_context(contextlib.closing(m.connection()))
+            guess.request("GET", "/v2/keys/none", headers=basic("eve:%d" % next(numbers)))
+            return eve.ask("GET", "/v2/keys/none").status == 429
+
+        def send(*request):
+            wait_for(is_shut_out, "no limit on guesses")
+            return eve.ask(*request)
+        assert 429 in statuses(m, requests, send)
+
+
+def test_each_route_that_writes_is_tried():
+    """The table of permissions is itself checked against the source."""
+    def route(method, path):
+        return method, *path.partition("?")[0].split("/")[:4 if "/auth/" in path else 3]
+    with Member() as m:
+        tried = {route(*request[:2]) for request in [*writes(m), *LEFT_OUT]}
+    wanted = {route(row.method, row.path) for row in missing_permission.ROWS if row.method not in ("GET", "HEAD")}
+    assert wanted <= tried, wanted - tried
+
+
+if __name__ == "__main__":
+    quick_passwords.use()
+    sys.exit(run(jobs=2))
