@@ -196,3 +196,7 @@ class Proxy(Member):
 
     def knows(self, members):
         wait_for(lambda: self.endpoints() == sorted(m.url for m in members), "the proxy does not know the members")
+
+
+class EtcdProxy(Etcd, Proxy):
+    command = []

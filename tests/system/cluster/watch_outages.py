@@ -15,7 +15,7 @@ from lib import harness, quick_passwords
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import needs, wait_for
-from lib.member import Etcd, Member, Proxy, environment, free_url
+from lib.member import Etcd, EtcdProxy, Member, Proxy, environment, free_url
 from lib.relay import Relay
 
 KEY = "/v2/keys/k"
@@ -26,10 +26,6 @@ class Outcome(enum.IntEnum):
     MISLED = 0  # status 0 without the change, or an old write shown as a change
     FAILED = 1
     TOLD = 2
-
-
-class EtcdProxy(Etcd, Proxy):
-    command = []
 
 
 def outcome_of(call):

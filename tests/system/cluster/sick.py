@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+# suites: none
+"""One sick member of three harms no client. A row makes a follower or the leader sick in one way (sick_site.py), while all clients run
+(sick_clients.py). A cell is what one client needs in one row. It is met unless it fails in every try, because the clients keep their
+default timeouts, which a stall of this machine can exceed."""
+import argparse
+import json
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+from sick_site import WAYS
+
+from lib.harness import Skipped, needs, run
+
+ROWS = {"%s_%s" % (role, way): (way, role) for way in WAYS for role in ("follower", "leader")}
+USUAL_ROWS = ["follower_disk_full", "follower_disk_long_full", "follower_disk_hung", "follower_cut_off", "follower_cannot_call",
+              "follower_slow_link", "leader_disk_full", "leader_cut_off"]
+
+# The cells that are not met: patterns for the row and the cell, and the reason.
+NOT_MET = [
+]
+
+
+def is_listed(row, cell):
+    return any(re.fullmatch(rows, row) and re.fullmatch(cells, cell) for rows, cells, _ in NOT_MET)
+
+
+def try_row(row, is_etcd):
+    """Returns the cells, or None if the row has not come to its end, and the logs."""
+    patroni = pathlib.Path(shutil.which("patroni")).parents[1] / "lib/python3/dist-packages"  # it may be unpacked only
+    done = subprocess.run(["/usr/bin/python3", pathlib.Path(__file__).with_name("sick_row.py"), *ROWS[row], *["--etcd"] * is_etcd],
+                          env=dict(os.environ, PYTHONPATH="%s:%s" % (os.environ["PYTHONPATH"], patroni)), capture_output=True, text=True,
+                          check=False)
+    if done.returncode == 77:
+        raise Skipped(done.stdout.rpartition("skipped: ")[2].strip())
+    return json.loads(done.stdout) if done.returncode == 0 else None, done.stderr
+
+
+def case_of(row, options, results):
+    def case():
+        cells = {}
+        for _ in range(options.tries):
+            latest, logs = try_row(row, options.etcd)
+            for cell, failure in (latest or {}).items():
+                cells[cell] = cells.get(cell, failure) and failure
+            unexpected = [cell for cell in cells if cells[cell] and not is_listed(row, cell)]
+            if cells and not (any(cells.values()) if options.all else unexpected):
+                break
+        results.extend(cells.values())
+        sys.stdout.write("".join("not met: %s: %s: %.600s\n" % (row, cell, failure) for cell, failure in cells.items() if failure))
+        if unexpected or not cells:
+            sys.stdout.write(logs)
+            raise AssertionError(", ".join(unexpected) or "the row has not come to its end")
+    case.__name__ = row
+    return case
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("rows", nargs="*", default=USUAL_ROWS, help="such as follower_disk_full")
+    parser.add_argument("--all", action="store_true", help="run all rows, and repeat the known failures too, for an exact count")
+    parser.add_argument("--etcd", action="store_true", help="members and proxies are etcd's")
+    parser.add_argument("--jobs", type=int, default=len(USUAL_ROWS), help="rows at a time")
+    parser.add_argument("--tries", type=int, default=3, help="how often a cell must fail")
+    options, results = parser.parse_args(), []
+    needs("/usr/bin/python3", "curl", "etcd", "etcdctl", "haproxy", "patroni", "strace", "tc")
+    status = run([case_of(row, options, results) for row in ROWS], ROWS if options.all else options.rows, options.jobs)
+    if results:
+        print("%d of %d cells are met" % (results.count(None), len(results)))
+    return status
+
+
+if __name__ == "__main__":
+    sys.exit(main())

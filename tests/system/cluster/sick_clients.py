@@ -1,0 +1,230 @@
+"""The clients of one row. Each has one or more cells: functions that raise an exception if the client was harmed."""
+import collections
+import contextlib
+import inspect
+import json
+import os
+import re
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import etcd
+from patroni.dcs import get_dcs
+
+from lib.background import Background
+from lib.client import Client
+from lib.harness import wait_for
+from lib.loop import Loop, looping
+from lib.member import environment
+
+# In seconds after the fault.
+SETTLED_S = 30  # new requests must succeed from here on
+OBSERVED_S = 42  # no more requests are begun
+CAUGHT_UP_S = 60  # running watches have shown a new value
+
+PAUSE_S = 3  # between the requests of a client
+OLD_S = 15  # a value is old if it was replaced so long ago
+GIVE_UP_S = 10  # for the clients that would wait for a minute or for ever
+PATRONI = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}  # its defaults
+
+
+def execute(*words):
+    return subprocess.run(words, env=environment(ETCDCTL_API="2", no_proxy="*"), stdin=subprocess.DEVNULL, capture_output=True,
+                          text=True, timeout=60, check=False)
+
+
+def output_of(*words):
+    done = execute(*words)
+    assert done.returncode == 0, done.stderr + done.stdout
+    return done.stdout
+
+
+def failure_of(function):
+    """None if it succeeds."""
+    try:
+        function()
+    except Exception as e:  # each client has its own
+        return " ".join((str(e) or repr(e)).split())
+    return None
+
+
+class Clients:
+    """A sound member writes the time to /clock every second, so a reader can tell how old its value is."""
+
+    def __init__(self, site, way, responds):
+        """Commands get a second address only if the sick member no longer RESPONDS."""
+        self.site, self.cells, self.loops = site, {}, []
+        self.fault_at, self.is_over = float("inf"), threading.Event()
+        self.clock = time.monotonic()
+        site.witness.insist("/clock", str(self.clock))
+        site.sick.has("/clock", str(self.clock))
+        site.enter_context(looping([Loop(self.tick)]))
+
+        everyone = ["--endpoints", ",".join(site.urls)]
+        copse = [os.environ["COPSE"], *(["--endpoints", site.sick.url] if responds else everyone)]
+        self.add_requests("copse set", lambda: output_of(*copse, "set", "/set", "1"))
+        self.add_requests("copse --no-sync set", lambda: output_of(copse[0], "--no-sync", *everyone, "set", "/set", "1"))
+        self.add_command("copse", copse)
+        self.add_command("etcdctl", ["etcdctl", *everyone])
+        self.add_curl("proxy", site.proxy())
+        self.add_curl("haproxy", site.haproxy())
+        self.add_python_etcd()
+        self.add_watches(copse)
+        self.add_lease("lock", [*copse, "lock", "/lock", "--", "sleep", "1000"])
+        self.add_lease("register", [*copse, "register", "/register", "up"])
+        if not site.is_etcd:
+            self.add_status(copse, way.cause)
+        # It matters whether the member already knows that it is sick when Patroni comes.
+        proxies = {delay_s: site.proxy() for delay_s in (1, 9)}
+        for delay_s, proxy in proxies.items():
+            self.add_patroni("patroni at %d s" % delay_s, delay_s, site.sick.url, hosts=[url.removeprefix("http://") for url in site.urls])
+            self.add_patroni("patroni by proxy at %d s" % delay_s, delay_s, proxy, proxy=proxy)
+
+    def age_s(self):
+        return time.monotonic() - self.fault_at
+
+    def tick(self):
+        now = time.monotonic()
+        if self.site.witness.try_ask("PUT", "/v2/keys/clock", "value=%s" % now, timeout=3).status == 200:
+            self.clock = now
+        time.sleep(1)
+
+    def repeat(self, step):
+        """STEP is repeated from just before the fault until the observation is over."""
+        def run():
+            while not self.is_over.is_set():
+                step()
+            loop.stop()
+        loop = Loop(run)
+        self.loops.append(loop)
+
+    def add_requests(self, cell, request):
+        results = []
+
+        def step():
+            counts, failure = self.age_s() >= SETTLED_S, failure_of(request)
+            if counts:
+                results.append(failure)
+            self.is_over.wait(PAUSE_S)
+
+        def check():
+            failures = list(filter(None, results or [failure_of(request)]))
+            assert not failures, "%d of %d: %s" % (len(failures), len(results) or 1, failures[0])
+        self.repeat(step)
+        self.cells[cell] = check
+
+    def add_reader_and_writer(self, name, get, post):
+        """get(KEY) returns a value, and post(DIRECTORY, VALUE) appends one."""
+        acknowledged = []
+
+        def read():
+            newest = self.clock
+            value = float(get("/clock"))
+            assert value > max(newest - OLD_S, self.fault_at), "the value is %.0f s old" % (time.monotonic() - value)
+
+        def write():
+            value = str(time.monotonic())
+            post("/posts/" + name, value)
+            acknowledged.append(value)
+
+        def check_once():
+            stored = collections.Counter(node["value"] for node in self.committed("/posts/" + name).get("nodes", []))
+            doubled, lost = sum(stored.values()) - len(stored), len(set(acknowledged) - set(stored))
+            assert not doubled and not lost, "%d doubled, %d lost" % (doubled, lost)
+        self.add_requests(name + " reads", read)
+        self.add_requests(name + " writes", write)
+        self.cells[name + " writes once"] = check_once
+
+    def committed(self, key):
+        """The node as the cluster has it, or {}."""
+        def ask():
+            response = self.site.witness.try_ask("GET", "/v2/keys%s?quorum=true" % key, timeout=GIVE_UP_S)
+            return response.status in (200, 404) and response.json
+        return wait_for(ask, "the cluster does not respond").get("node", {})
+
+    def add_command(self, name, words):
+        self.add_reader_and_writer(name, lambda key: output_of(*words, "get", key),
+                                   lambda key, value: output_of(*words, "mk", "--in-order", key, value))
+
+    def add_curl(self, name, url):
+        def curl(key, *words):
+            return json.loads(output_of("curl", "-sS", "--fail-with-body", "-m", str(GIVE_UP_S), url + "/v2/keys" + key, *words))
+        self.add_reader_and_writer(name, lambda key: curl(key)["node"]["value"], lambda key, value: curl(key, "-d", "value=" + value))
+
+    def add_python_etcd(self):
+        addresses = tuple(Client(url).address for url in self.site.urls)
+        reader, writer = (etcd.Client(addresses, allow_reconnect=True, read_timeout=GIVE_UP_S) for _ in range(2))
+        self.add_reader_and_writer("python-etcd", lambda key: reader.read(key).value, lambda key, value: writer.write(key, value, append=True))
+
+    def add_watches(self, copse):
+        file = self.site.top / "pulled"
+        watch = self.site.enter_context(Background([*copse, "watch", "--forever", "/clock"]))
+        self.site.enter_context(Background([*copse, "pull", "--watch", "/clock", file]))
+        wait_for(lambda: watch.text() and file.exists(), "the watches do not begin")
+
+        def check(text):
+            wait_for(lambda: any(float(value) > self.fault_at + SETTLED_S for value in re.findall(r"^[\d.]+$", text(), re.M)),
+                     "it shows no new value", CAUGHT_UP_S - self.age_s())
+        self.cells.update(watch=lambda: check(watch.text), pull=lambda: check(file.read_text))
+
+    def add_lease(self, name, words):
+        holder = self.site.enter_context(Background(words))
+        created = wait_for(lambda: self.committed("/" + name), name + " makes no key")["createdIndex"]
+
+        def check():
+            assert holder.poll() is None and self.committed("/" + name).get("createdIndex") == created, "it lost its key: " + holder.text()
+        self.cells[name] = check
+
+    def add_status(self, copse, cause):
+        blame = "|".join(f"^{m.name} .*(unreachable|failing)|member remove {m.own_id()}" for m in self.site.sound)
+
+        def check(*words):
+            done = execute(*words, "status")
+            findings = re.sub(r"(?ms)^NAME .*?(\n\n|\Z)", "", done.stdout)
+            assert re.search(f"{self.site.sick.name}.*({cause})", findings), "it does not name the cause: " + done.stdout + done.stderr
+            assert not re.search(blame, done.stdout, re.M), "it blames a sound member: " + done.stdout
+        self.cells["status at the sick member"] = lambda: check(*copse)
+        self.cells["status at a sound member"] = lambda: check(copse[0], "--endpoints", self.site.witness.url)
+
+    def add_patroni(self, cell, delay_s, first_url, **addresses):
+        """Makes the calls of a primary. It would demote PostgreSQL if the first or the second one failed."""
+        dcs = get_dcs({"scope": cell.replace(" ", "-"), "name": "primary", **PATRONI, "etcd": addresses})
+        assert dcs.take_leader()
+        dcs._client.set_base_uri(first_url)
+        created, failures = self.committed(dcs.leader_path)["createdIndex"], []
+
+        def keep_leading():
+            cluster = dcs.get_cluster()
+            by_version = {"cluster": cluster, "leader": cluster.leader, "last_lsn": None}
+            wanted = inspect.signature(dcs.update_leader).parameters
+            assert dcs.update_leader(**{name: value for name, value in by_version.items() if name in wanted}), "the key was not renewed"
+            dcs.touch_member({"role": "primary"})
+
+        def step():
+            nonlocal delay_s
+            if not self.is_over.wait(delay_s):
+                began = time.monotonic()
+                if failure := failure_of(keep_leading):
+                    failures.append("after %.0f s: %s" % (max(self.age_s(), 0), failure))
+                delay_s = began + PATRONI["loop_wait"] - time.monotonic()
+
+        def check():
+            assert not failures, failures[0]
+            assert self.committed(dcs.leader_path).get("createdIndex") == created, "the key has expired"
+        self.repeat(step)
+        self.cells[cell] = check
+
+    def observe(self, fault):
+        """Runs all clients during the FAULT. Returns for each cell why it has failed, or None."""
+        with contextlib.ExitStack() as stack:
+            with looping(self.loops):
+                try:
+                    stack.enter_context(fault)
+                    self.fault_at = time.monotonic()
+                    time.sleep(OBSERVED_S)
+                finally:
+                    self.is_over.set()
+            with ThreadPoolExecutor(len(self.cells)) as pool:
+                return dict(zip(self.cells, pool.map(failure_of, self.cells.values())))
