@@ -4,7 +4,6 @@
 #include "base/name_service.h"
 #include "commands/complete.h"
 #include "commands/ctl.h"
-#include "commands/help.h"
 #include "server/serve/options_show.h"
 #include "server/serve/serve.h"
 #include "server/serve/version.h"
@@ -20,26 +19,6 @@
 static bool is(const char *word, const char *a, const char *b)
 {
     return strcmp(word, a) == 0 || strcmp(word, b) == 0;
-}
-
-static int help(void)
-{
-    struct buf options = {0};
-
-    printf(
-        "copse - a server and client of the etcd v2 API\n\n"
-        "usage:\n"
-        "  copse [serve] [flags]              start a member; copse serve --help lists the flags\n"
-        "  copse [options] COMMAND [...]      talk to a member\n"
-        "  copse COMMAND [...] DIR            work on a data directory, without a server\n"
-        "  copse help COMMAND                 what a command does\n"
-        "  copse version\n");
-    ctl_list_commands(stdout);
-    printf("\noptions to talk to a member, after or before the command:\n");
-    help_global_options(&options);
-    fputs(buf_cstr(&options), stdout);
-    buf_fini(&options);
-    return 0;
 }
 
 /* The next file that is opened would get the number of a standard stream that is closed, and then
@@ -88,8 +67,12 @@ int main(int argc, char **argv)
         serve_main(argc, argv);
     if (strcmp(word, "serve") == 0)
         serve_main(argc - 1, argv + 1);
-    if (argc == 2 && (is(word, "help", "h") || is(word, "--help", "-h")))
-        return end(help());
+    if (argc == 2 && is(word, "--help", "-h"))
+        return end(ctl_main(argc, argv));
+    if (argc == 3 && is(word, "help", "h") && strcmp(argv[2], "serve") == 0) {
+        options_help(stdout);
+        return end(0);
+    }
     if (argc == 3 && is(word, "help", "h") && strcmp(argv[2], "etcd-flags") == 0) {
         options_help_etcd(stdout);
         return end(0);

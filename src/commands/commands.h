@@ -3,6 +3,8 @@
 
 #include "client/common/command.h"
 
+#define COMMANDS_DEPRECATED_OPTIONS 2 /* the last ones of commands_options */
+
 extern const struct opt_def commands_options[];
 extern const size_t commands_options_count;
 

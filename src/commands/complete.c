@@ -18,7 +18,7 @@ static const struct {
     {"init", "dir", "directories"},
     {"push", "format", "words\njson\nyaml\nenv\nraw"},
     {NULL, "format", "words\njson\nenv"},
-    {NULL, "simple", "words\nsimple\nextended\njson"},
+    {NULL, "output", "words\nsimple\nextended\njson"},
     {NULL, "key dir directory name=]key name=key", "keys"},
     {NULL, "file source dest out path=key FILE WHERE", "files"},
     {NULL, "DIR|SNAPSHOT BACKUP|ETCD-DIR|SNAPSHOT", "files"},
@@ -157,11 +157,9 @@ static void print_value(const struct line *l, struct span name, const char *type
 
 static void print_option_value(const struct line *l, const struct opt_def *o, const char *typed)
 {
-    /* The help of etcdctl's options calls every value "value". */
-    const char *name = strstr(o->name, "-file") != NULL ? "file" : o->value_name;
+    /* Other options that take a "format" know other formats. */
+    const char *name = strcmp(o->name, "output") == 0 ? o->name : o->value_name;
 
-    if (name == NULL && strstr(o->name, "-dir") != NULL)
-        name = "DIR";
     print_value(l, span_of(name != NULL ? name : ""), typed);
 }
 

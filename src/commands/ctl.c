@@ -22,17 +22,6 @@ bool ctl_knows(const char *word)
     return commands_find(NULL, word) != NULL;
 }
 
-void ctl_list_commands(FILE *out)
-{
-    const struct ctl_command *c;
-
-    for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
-        if (commands_heading(c) != NULL)
-            fprintf(out, "\ncommands that %s:\n", commands_heading(c));
-        fprintf(out, "  %-14s  %s\n", c->name, c->text);
-    }
-}
-
 /* Whether the first of COUNT words is a misspelt option of ours, and a command follows. */
 static bool is_slip(char **words, size_t count)
 {
@@ -196,10 +185,10 @@ static int run_help(const struct session *s, const struct ctl_command *group, co
     struct buf help = {0};
 
     if (topic == NULL)
-        add_overview(s, group, true, &help);
+        add_overview(s, group, session_is_etcdctl(s), &help);
     else if (c == NULL)
         return no_topic(s, group, topic);
-    else if (c->subs != NULL && words[1] != NULL && !session_is_etcdctl(s))
+    else if (c->subs != NULL && !session_is_etcdctl(s))
         return run_help(s, c, words + 1);
     else if (c->subs != NULL)
         help_group_short(&help, s->program, c);

@@ -8,7 +8,6 @@
 #pragma once
 
 #include <stdbool.h>
-#include <stdio.h>
 
 /* Runs the client. argv[0] is the program's name, shown in help texts without its directories;
  * behind it stand global options, the command, its options and arguments. Returns the exit status,
@@ -27,6 +26,3 @@ bool ctl_knows(const char *word);
  * --name n1` stays the server's, and so do options without any command. Only a slip for an
  * option of the client is ours, if a command follows. */
 bool ctl_claims(int argc, char **argv);
-
-/* Writes one line a command, with what it is for, indented by two blanks. */
-void ctl_list_commands(FILE *out);

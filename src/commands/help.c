@@ -2,6 +2,7 @@
 #include "commands/help.h"
 
 #include "base/num.h"
+#include "commands/etcdctl_help.h"
 
 #include <string.h>
 
@@ -29,14 +30,14 @@ static size_t spelling_width(const struct opt_def *def)
     return n;
 }
 
-static void add_options(struct buf *out, const struct opt_def *const *defs, size_t count)
+static void add_options(struct buf *out, const struct opt_def *defs, size_t count)
 {
     size_t width = 0;
 
     for (size_t i = 0; i < count; i++)
-        width = num_max(width, spelling_width(defs[i]));
+        width = num_max(width, spelling_width(&defs[i]));
     for (size_t i = 0; i < count; i++) {
-        const struct opt_def *def = defs[i];
+        const struct opt_def *def = &defs[i];
 
         buf_lit(out, "   ");
         add_spelling(out, def);
@@ -63,19 +64,32 @@ static const struct option_group *group_of(const struct ctl_command *c, const st
 static void add_option_group(struct buf *out, const struct ctl_command *c,
                              const struct option_group *group)
 {
-    const struct opt_def *defs[OPTS_MAX];
+    struct opt_def defs[OPTS_MAX];
     size_t count = 0;
 
     for (size_t i = 0; i < c->defs_count; i++) {
         if (group_of(c, &c->defs[i]) == group)
-            defs[count++] = &c->defs[i];
+            defs[count++] = c->defs[i];
     }
     if (count > 0)
         buf_printf(out, "\n%s:\n", group != NULL ? group->heading : "OPTIONS");
     add_options(out, defs, count);
 }
 
-static void add_commands(struct buf *out, const struct ctl_command *group)
+static bool is_etcdctl(const char *program)
+{
+    return strcmp(program, "etcdctl") == 0;
+}
+
+static const char *summary(const char *program, const struct ctl_command *group,
+                           const struct ctl_command *c)
+{
+    struct opt_def defs[OPTS_MAX];
+
+    return is_etcdctl(program) ? etcdctl_help_command(group, c, defs).text : c->text;
+}
+
+static void add_commands(struct buf *out, const char *program, const struct ctl_command *group)
 {
     const struct ctl_command *c;
     size_t width = 0;
@@ -84,33 +98,64 @@ static void add_commands(struct buf *out, const struct ctl_command *group)
         width = num_max(width, strlen(c->name));
     buf_lit(out, "\nCOMMANDS:\n");
     for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++)
-        buf_printf(out, "   %-*s  %s\n", (int)width, c->name, c->text);
+        buf_printf(out, "   %-*s  %s\n", (int)width, c->name, summary(program, group, c));
     if (group == NULL)
         buf_printf(out, "   %-*s  Shows a list of commands or help for one command\n", (int)width,
                    "help, h");
 }
 
-void help_global_options(struct buf *out)
+static void add_etcdctl_overview(struct buf *out)
 {
-    const struct opt_def *defs[OPTS_MAX];
-    size_t n = 0;
+    struct opt_def defs[OPTS_MAX];
+    size_t count = etcdctl_help_globals(defs);
 
-    for (; n < commands_options_count; n++)
-        defs[n] = &commands_options[n];
-    defs[n++] = &help_option;
-    defs[n++] = &version_option;
-    add_options(out, defs, n);
+    buf_lit(out, "NAME:\n   etcdctl - A simple command line client for etcd.\n\n"
+                 "USAGE:\n   etcdctl [global options] command [command options] [arguments...]\n\n"
+                 "VERSION:\n   " PACKAGE_VERSION "\n");
+    add_commands(out, "etcdctl", NULL);
+    buf_lit(out, "\nGLOBAL OPTIONS:\n");
+    defs[count++] = help_option;
+    defs[count++] = version_option;
+    add_options(out, defs, count);
+}
+
+static void add_copse_overview(struct buf *out)
+{
+    const struct ctl_command *c;
+    struct opt_def defs[OPTS_MAX];
+    size_t count = 0;
+
+    buf_lit(
+        out,
+        "copse - a server and client of the etcd v2 API\n\n"
+        "usage:\n"
+        "  copse [serve] [flags]              start a member; copse help serve lists the flags\n"
+        "  copse [options] COMMAND [...]      talk to a member\n"
+        "  copse COMMAND [...] DIR            work on a data directory, without a server\n"
+        "  copse help COMMAND                 show a command's options, with examples\n"
+        "  copse version\n");
+    for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
+        if (commands_heading(c) != NULL)
+            buf_printf(out, "\ncommands that %s:\n", commands_heading(c));
+        buf_printf(out, "  %-14s  %s\n", c->name, c->text);
+    }
+    buf_lit(out, "\noptions to talk to a member, after or before the command:\n");
+    for (size_t i = 0; i < commands_options_count; i++) {
+        if (i == commands_options_count - COMMANDS_DEPRECATED_OPTIONS) {
+            defs[count++] = help_option;
+            defs[count++] = version_option;
+        }
+        defs[count++] = commands_options[i];
+    }
+    add_options(out, defs, count);
 }
 
 void help_program(struct buf *out, const char *program)
 {
-    buf_printf(out, "NAME:\n   %s - A simple command line client for etcd.\n\n", program);
-    buf_printf(out, "USAGE:\n   %s [global options] command [command options] [arguments...]\n\n",
-               program);
-    buf_lit(out, "VERSION:\n   " PACKAGE_VERSION "\n");
-    add_commands(out, NULL);
-    buf_lit(out, "\nGLOBAL OPTIONS:\n");
-    help_global_options(out);
+    if (is_etcdctl(program))
+        add_etcdctl_overview(out);
+    else
+        add_copse_overview(out);
 }
 
 static void add_title(struct buf *out, const char *program, const struct ctl_command *group,
@@ -118,13 +163,19 @@ static void add_title(struct buf *out, const char *program, const struct ctl_com
 {
     const char *first = group != NULL ? group->name : "", *gap = group != NULL ? " " : "";
 
-    buf_printf(out, "NAME:\n   %s %s%s%s - %s\n\n", program, first, gap, c->name, c->text);
+    buf_printf(out, "NAME:\n   %s %s%s%s - %s\n\n", program, first, gap, c->name,
+               summary(program, group, c));
     buf_printf(out, "USAGE:\n   %s %s%s%s", program, first, gap, c->name);
 }
 
 void help_command(struct buf *out, const char *program, const struct ctl_command *group,
                   const struct ctl_command *c)
 {
+    struct opt_def defs[OPTS_MAX];
+    const struct ctl_command worded =
+        is_etcdctl(program) ? etcdctl_help_command(group, c, defs) : *c;
+
+    c = &worded;
     add_title(out, program, group, c);
     buf_printf(out, "%s %s\n", c->defs_count > 0 ? " [command options]" : "", c->arguments);
     if (c->examples[0] != NULL)
@@ -144,17 +195,15 @@ void help_command(struct buf *out, const char *program, const struct ctl_command
 void help_group(struct buf *out, const char *program, const struct ctl_command *group,
                 bool as_program)
 {
-    const struct opt_def *defs[] = {&help_option};
-
     add_title(out, program, NULL, group);
     if (as_program)
         buf_lit(out, " [global options] command [command options] [arguments...]\n\nVERSION:\n  "
                      " " PACKAGE_VERSION "\n");
     else
         buf_lit(out, " command [command options] [arguments...]\n");
-    add_commands(out, group);
+    add_commands(out, program, group);
     buf_printf(out, as_program ? "\nGLOBAL OPTIONS:\n" : "\nOPTIONS:\n");
-    add_options(out, defs, 1);
+    add_options(out, &help_option, 1);
     if (!as_program)
         buf_lit(out, "   \n");
 }

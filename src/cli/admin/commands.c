@@ -9,27 +9,29 @@
 
 static const struct opt_def verify_defs[] = {
     TEXT_OPTION("wal-dir", "DIR",
-                "directory of the log (default: member/wal in the data directory)"),
+                "directory of the write-ahead log (default: member/wal in the data directory)"),
     SALVAGE_OPTION,
 };
 static const struct opt_def dump_defs[] = {
-    {.name = "log", .kind = OPT_BOOL, .text = "only the log"},
-    {.name = "snapshot", .kind = OPT_BOOL, .text = "only the snapshots"},
-    TEXT_OPTION("from", "INDEX", "of the log, only entries from this one on"),
-    TEXT_OPTION("to", "INDEX", "of the log, only entries up to this one"),
+    {.name = "log", .kind = OPT_BOOL, .text = "print only the write-ahead log"},
+    {.name = "snapshot", .kind = OPT_BOOL, .text = "print only the snapshots"},
+    TEXT_OPTION("from", "INDEX", "skip log entries before this index"),
+    TEXT_OPTION("to", "INDEX", "skip log entries after this index"),
 };
 static const struct opt_def backup_defs[] = {
-    TEXT_OPTION("data-dir", NULL, "Path to the etcd data dir"),
-    TEXT_OPTION("wal-dir", NULL, "Path to the etcd wal dir"),
-    TEXT_OPTION("backup-dir", NULL, "Path to the backup dir"),
-    TEXT_OPTION("backup-wal-dir", NULL, "Path to the backup wal dir"),
+    TEXT_OPTION("data-dir", "DIR", "data directory to copy"),
+    TEXT_OPTION("wal-dir", "DIR", "its write-ahead log (WAL), if that is kept elsewhere"),
+    TEXT_OPTION("backup-dir", "DIR", "directory for the copy"),
+    TEXT_OPTION("backup-wal-dir", "DIR", "put the copy of the WAL into this directory instead"),
     SALVAGE_OPTION,
     {.name = "with-v3", .kind = OPT_BOOL, .text = "refused: there is no v3 data"},
 };
 static const struct opt_def restore_defs[] = {
-    TEXT_OPTION("data-dir", "DIR", "directory to make; empty or new (default: NAME.copse)"),
+    TEXT_OPTION("data-dir", "DIR",
+                "directory to create; it must be empty or new (default: NAME.copse)"),
     TEXT_OPTION("as-member", "ETCD-DIR", "replace this etcd member, with its ids, name and peers"),
-    TEXT_OPTION("wal-dir", "DIR", "log of the backup or of etcd (default: its member/wal)"),
+    TEXT_OPTION("wal-dir", "DIR",
+                "write-ahead log of the backup or of etcd (default: its member/wal)"),
     {.name = "keep-index",
      .kind = OPT_BOOL,
      .text = "keep the index; only if nothing was written after the backup"},
@@ -44,16 +46,18 @@ static const struct opt_def restore_defs[] = {
 };
 
 const struct ctl_command admin_commands[] = {
-    {"verify", "read all of a data directory and say whether it is sound", "DIR|SNAPSHOT",
+    {"verify", "check a data directory or a backup for damage", "DIR|SNAPSHOT",
      "DIR may also be one of etcd 2.x or 3.0 to 3.5. Changes nothing, and may be run while a\n"
-     "   member works on DIR.\n"
-     "   Exit status: 0 sound, 1 damaged or not readable, 2 invalid arguments.",
-     DEFS(verify_defs), .takes = 1, .run = verify_run, .is_offline = true},
-    {"dump", "log and snapshots of a data directory as lines of JSON", "DIR",
-     "Changes nothing, and may be run while a member works on DIR. Prints all that can be read\n"
+     "   member is using DIR.\n"
+     "   Exit status: 0 intact, 1 damaged or not readable, 2 invalid arguments.",
+     DEFS(verify_defs), .takes = 1, .run = verify_run, .is_offline = true,
+     .examples = {"verify /var/lib/copse", "verify monday.backup"}},
+    {"dump", "print the write-ahead log and snapshots as lines of JSON", "DIR",
+     "Changes nothing, and may be run while a member is using DIR. Prints all that can be read\n"
      "   of damaged files, and names the damage on standard error.\n"
      "   Exit status: 0 success, 1 failure (damaged or not readable), 2 invalid arguments.",
-     DEFS(dump_defs), .takes = 1, .run = dump_run, .is_offline = true},
+     DEFS(dump_defs), .takes = 1, .run = dump_run, .is_offline = true,
+     .examples = {"dump --log /var/lib/copse"}},
     {"backup", "copy a data directory, or fetch a backup from the cluster", "[FILE]",
      "With FILE, the backup comes over the network. It replaces FILE once it is verified.\n\n"
      "   Without FILE, copies --data-dir to --backup-dir, which must be empty or new. The default\n"
@@ -63,7 +67,8 @@ const struct ctl_command admin_commands[] = {
      "   copse restore makes a data directory from either backup.\n"
      "   Exit status: 0 success, 1 failure or invalid arguments. With FILE also 2 if no member\n"
      "   answers, and 4 if the cluster refuses.",
-     DEFS(backup_defs), .takes = 1, .run = backup_run},
+     DEFS(backup_defs), .takes = 1, .run = backup_run,
+     .examples = {"backup monday.backup", "backup --data-dir /var/lib/copse --backup-dir monday"}},
     {"restore", "make a new data directory from a backup, a snapshot or etcd's data",
      "BACKUP|ETCD-DIR|SNAPSHOT",
      "For a cluster, run it for each member with its own name and URLs. Use the same backup,\n"

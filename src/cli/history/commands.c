@@ -4,7 +4,11 @@
 #include "client/common/when.h"
 
 static const struct opt_def history_defs[] = {
-    {.name = "limit", .kind = OPT_INT, .text = "show at most this many changes", .fallback = "100"},
+    {.name = "limit",
+     .kind = OPT_INT,
+     .value_name = "number",
+     .text = "show at most this many changes",
+     .fallback = "100"},
     {.name = "diff", .kind = OPT_BOOL, .text = "show the changed lines of long values"},
     {.name = "messages",
      .kind = OPT_BOOL,
@@ -12,7 +16,7 @@ static const struct opt_def history_defs[] = {
     {.name = "keep",
      .kind = OPT_TIME,
      .value_name = "age",
-     .text = "keep the history of this directory for so long, such as 90d"},
+     .text = "keep the key history of this directory for this long, such as 90d"},
     {.name = "max-bytes",
      .kind = OPT_TEXT,
      .value_name = "size",
@@ -20,8 +24,8 @@ static const struct opt_def history_defs[] = {
     {.name = "compact",
      .kind = OPT_INT,
      .value_name = "index",
-     .text = "forget what is older than this index"},
-    {.name = "off", .kind = OPT_BOOL, .text = "forget the history, and keep none from now on"},
+     .text = "delete the key history before this index"},
+    {.name = "off", .kind = OPT_BOOL, .text = "delete the key history, and keep none from now on"},
 };
 
 static const struct opt_def rollback_defs[] = {
@@ -29,20 +33,23 @@ static const struct opt_def rollback_defs[] = {
     {.name = "change",
      .kind = OPT_INT,
      .value_name = "index",
-     .text = "undo only the write or transaction that holds this index, and keep later changes"},
+     .text = "undo only the write or transaction with this index, and keep later changes"},
     MESSAGE_OPTION,
     {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
-    {.name = "in-steps", .kind = OPT_BOOL, .text = "use several transactions if one is too small"},
+    {.name = "in-steps", .kind = OPT_BOOL, .text = "split a rollback of more than 4096 changes"},
 };
 
 const struct ctl_command history_commands[] = {
     {"history", "show who changed a key, when, and what it was", "<key>",
-     "Lists the changes at or below <key>, newest first. A directory has a history only after "
-     "--keep.",
-     DEFS(history_defs), .takes = 1, .run = history_run},
+     "Lists the changes at or below <key>, newest first. Changes are recorded only after\n"
+     "   you have run the command with --keep for a directory.",
+     DEFS(history_defs), .takes = 1, .run = history_run,
+     .examples = {"history --keep 90d /app", "history /app/port"}},
     {"rollback", "undo a change, or go back to an earlier state", "<key>",
-     "Without --to or --change, undoes the newest write or transaction at or below <key> that has\n"
-     "   something to undo. It never revives or ends a service or a lock.",
-     DEFS(rollback_defs), .takes = 1, .run = rollback_run},
+     "Without --to or --change, undoes the newest write or transaction at or below <key>.\n"
+     "   It needs the key history: see history --keep. It leaves the keys of services and\n"
+     "   locks alone.",
+     DEFS(rollback_defs), .takes = 1, .run = rollback_run,
+     .examples = {"rollback --dry-run /app", "rollback -m 'wrong port' /app"}},
     {0},
 };

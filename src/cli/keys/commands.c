@@ -2,69 +2,86 @@
 
 #include "client/common/when.h"
 
-#define TTL                                                                                        \
-    {.name = "ttl", .kind = OPT_SECONDS, .text = "key time-to-live in seconds", .fallback = "0"}
-#define SORT {.name = "sort", .kind = OPT_BOOL, .text = "returns result in sorted order"}
+#define TTL(help) {.name = "ttl", .kind = OPT_SECONDS, .value_name = "time", .text = (help)}
+#define KEY_TTL   TTL("remove the key after this time, such as 30 (seconds) or 5m")
+#define DIR_TTL   TTL("remove the directory and its keys after this time, such as 30 (seconds) or 5m")
 #define QUORUM                                                                                     \
-    {.name = "quorum", .alias = "q", .kind = OPT_BOOL, .text = "require quorum for get request"},  \
+    {.name = "quorum",                                                                             \
+     .alias = "q",                                                                                 \
+     .kind = OPT_BOOL,                                                                             \
+     .text = "fail unless a majority of the members confirms the result"},                         \
         {.name = "consistent", .kind = OPT_BOOL, .text = "the same as --quorum"}
 
 static const struct opt_def get_defs[] = {
-    SORT,
+    {.name = "sort", .kind = OPT_BOOL, .text = "has no effect; accepted because etcdctl has it"},
     QUORUM,
     {.name = "raw", .kind = OPT_BOOL, .text = "print exactly the bytes of the value"},
-    {.name = "min-index", .kind = OPT_INT, .text = "wait until the server has this index"},
-    WHEN_OPTION("at", "read the past"),
+    {.name = "min-index",
+     .kind = OPT_INT,
+     .value_name = "index",
+     .text = "wait until the server has applied this index"},
+    WHEN_OPTION("at", "read an earlier version"),
     {.name = "wait",
      .kind = OPT_TIME,
      .value_name = "time",
      .text = "wait this long for the key to exist, and for a server"},
 };
 static const struct opt_def set_defs[] = {
-    TTL,
-    {.name = "swap-with-value", .kind = OPT_TEXT, .text = "previous value"},
-    {.name = "swap-with-index", .kind = OPT_INT, .text = "previous index", .fallback = "0"},
+    KEY_TTL,
+    {.name = "swap-with-value",
+     .kind = OPT_TEXT,
+     .text = "set the key only if it now has this value"},
+    {.name = "swap-with-index",
+     .kind = OPT_INT,
+     .value_name = "index",
+     .text = "set the key only if its last change has this index"},
     {.name = "lease",
      .kind = OPT_TEXT,
      .value_name = "key",
      .text = "remove the key together with this lock"},
 };
 static const struct opt_def ls_defs[] = {
-    SORT,
+    {.name = "sort", .kind = OPT_BOOL, .text = "sort by name"},
     {.name = "recursive",
      .alias = "r",
      .kind = OPT_BOOL,
-     .text = "returns all key names recursively for the given path"},
-    {.name = "p", .kind = OPT_BOOL, .text = "append slash (/) to directories"},
+     .text = "also list everything in subdirectories"},
+    {.name = "p", .kind = OPT_BOOL, .text = "print a slash after the name of each directory"},
     {.name = "long",
      .alias = "l",
      .kind = OPT_BOOL,
-     .text = "also print the ttl and the value of each key"},
+     .text = "also print the TTL and the value of each key"},
     QUORUM,
-    WHEN_OPTION("at", "read the past"),
+    WHEN_OPTION("at", "read an earlier version"),
 };
 static const struct opt_def rm_defs[] = {
-    {.name = "dir",
-     .kind = OPT_BOOL,
-     .text = "removes the key if it is an empty directory or a key-value pair"},
+    {.name = "dir", .kind = OPT_BOOL, .text = "allow <key> to be an empty directory"},
     {.name = "recursive",
      .alias = "r",
      .kind = OPT_BOOL,
-     .text = "removes the key and all child keys(if it is a directory)"},
-    {.name = "with-value", .kind = OPT_TEXT, .text = "previous value"},
-    {.name = "with-index", .kind = OPT_INT, .text = "previous index", .fallback = "0"},
+     .text = "remove a directory with everything in it"},
+    {.name = "with-value",
+     .kind = OPT_TEXT,
+     .text = "remove the key only if it now has this value"},
+    {.name = "with-index",
+     .kind = OPT_INT,
+     .value_name = "index",
+     .text = "remove the key only if its last change has this index"},
 };
 static const struct opt_def mk_defs[] = {
-    {.name = "in-order", .kind = OPT_BOOL, .text = "create in-order key under directory <key>"},
-    TTL,
+    {.name = "in-order",
+     .kind = OPT_BOOL,
+     .text = "add a key with an increasing number as its name to the directory <key>"},
+    KEY_TTL,
 };
 static const struct opt_def update_defs[] = {
-    TTL,
+    KEY_TTL,
     {.name = "refresh",
      .kind = OPT_BOOL,
-     .text = "before <key>: renew the ttl, keep the value, and wake no watcher"},
+     .text = "only renew the TTL, and wake no watcher; put this option before <key>"},
 };
-static const struct opt_def ttl_defs[] = {TTL};
+static const struct opt_def incr_defs[] = {KEY_TTL};
+static const struct opt_def dir_defs[] = {DIR_TTL};
 
 #define READS_KEY .takes = 1, .surplus = SURPLUS_IGNORED, .prints_event = true
 #define CHANGES(...)                                                                               \
@@ -78,23 +95,34 @@ static const struct opt_def ttl_defs[] = {TTL};
     CHANGES(action, .has_value = true)
 
 const struct ctl_command keys_commands[] = {
-    {"get", "retrieve the value of a key", "<key>", DEFS(get_defs), READS_KEY, .run = get_run},
+    {"get", "print the value of a key", "<key>",
+     "Prints the latest value. If no majority of the members can confirm it, prints one\n"
+     "   member's copy with a warning. The exit status is 4 if the key does not exist.",
+     DEFS(get_defs), READS_KEY, .run = get_run,
+     .examples = {"get /motd", "get --raw /logo >logo.png"}},
     {"set", "set the value of a key", "<key> <value>",
-     "Set sets the value of a key.\n\n"
-     "   When <value> begins with '-', <value> is interpreted as a flag.\n"
-     "   Insert '--' for workaround:\n\n   $ copse set -- <key> <value>\n\n"
-     "   Under the name copse, --ttl also takes a time such as 5m or 2h.",
-     DEFS(set_defs), SETS_VALUE("set")},
-    {"ls", "retrieve a directory", "[key]", DEFS(ls_defs), READS_KEY, .run = ls_run},
+     "Creates the key and its directories if necessary. Without <value>, reads up to 10 MiB\n"
+     "   from standard input. If a value could be the name of an option, such as --ttl, put --\n"
+     "   before it.",
+     DEFS(set_defs), SETS_VALUE("set"),
+     .examples = {"set /motd 'hello world'", "set --ttl 1h /motd <motd.txt"}},
+    {"ls", "list the keys in a directory", "[key]",
+     "Without a key, lists /. Names that begin with _ are hidden.", DEFS(ls_defs), READS_KEY,
+     .run = ls_run, .examples = {"ls /app", "ls -r -l /app"}},
     {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), CHANGES_KEY(.action = "delete"),
-     .prints_event = true},
-    {"mk", "make a new key with a given value", "<key> <value>", DEFS(mk_defs),
-     SETS_VALUE("create")},
-    {"update", "update an existing key with a given value", "<key> <value>", DEFS(update_defs),
-     SETS_VALUE("update"), .last_option_yields = true},
+     .prints_event = true, .examples = {"rm /motd", "rm -r /app"}},
+    {"mk", "create a key, and fail if it exists", "<key> <value>",
+     "Without <value>, reads the value from standard input.", DEFS(mk_defs), SETS_VALUE("create"),
+     .examples = {"mk /leader web1", "mk --in-order /jobs 'resize 17.png'"}},
+    {"update", "change a key, and fail if it does not exist", "<key> <value>",
+     "Without <value>, reads the value from standard input. Without --ttl, the key no\n"
+     "   longer expires.",
+     DEFS(update_defs), SETS_VALUE("update"), .last_option_yields = true,
+     .examples = {"update /motd goodbye", "update --refresh --ttl 10m /motd"}},
     {"incr", "add a whole number, by default 1, to the value of a key", "<key> [number]",
-     DEFS(ttl_defs), .takes = 2, .surplus = SURPLUS_REFUSED, .prints_event = true,
-     .is_no_transaction = true, .run = incr_run},
+     "Prints the sum. A key that does not exist counts as 0.", DEFS(incr_defs), .takes = 2,
+     .surplus = SURPLUS_REFUSED, .prints_event = true, .is_no_transaction = true, .run = incr_run,
+     .examples = {"incr /visits", "incr /stock -5"}},
     {"txn", "change several keys at once, if conditions hold", "[file]",
      "Sends the JSON of the file, or of standard input, and prints the response.\n"
      "   The manual describes both in doc/api.md.",
@@ -102,15 +130,16 @@ const struct ctl_command keys_commands[] = {
      .examples = {"txn <<<'{\"if\": [{\"key\": \"/lead\", \"exists\": false}],\n"
                   "      \"then\": [{\"action\": \"set\", \"key\": \"/lead\", \"value\": \"a\"},\n"
                   "               {\"action\": \"set\", \"key\": \"/term\", \"value\": \"1\"}]}'"}},
-    {"mkdir", "make a new directory", "<key>", DEFS(ttl_defs),
-     CHANGES_KEY("create", .is_dir = true)},
-    {"setdir", "make a new directory, also in place of a key", "<key>",
-     "If the directory exists, `copse setdir --ttl` sets its time to live. Otherwise that is an "
-     "error.",
-     DEFS(ttl_defs), CHANGES_KEY("set", .is_dir = true)},
-    {"updatedir", "update an existing directory", "<key>", DEFS(ttl_defs), .takes = 1,
-     .surplus = SURPLUS_ONE_IGNORED, CHANGES("update", .is_dir = true)},
-    {"rmdir", "removes the key if it is an empty directory or a key-value pair", "<key>",
-     CHANGES_KEY("delete", .is_dir = true)},
+    {"mkdir", "create a directory", "<key>", DEFS(dir_defs), CHANGES_KEY("create", .is_dir = true),
+     .examples = {"mkdir /jobs"}},
+    {"setdir", "create a directory, and replace a key of that name", "<key>",
+     "If the directory exists, the command fails, unless --ttl gives it a new TTL.", DEFS(dir_defs),
+     CHANGES_KEY("set", .is_dir = true), .examples = {"setdir /jobs"}},
+    {"updatedir", "change a directory's TTL", "<key>",
+     "Without --ttl, the directory no longer expires.", DEFS(dir_defs), .takes = 1,
+     .surplus = SURPLUS_ONE_IGNORED, CHANGES("update", .is_dir = true),
+     .examples = {"updatedir --ttl 1h /app"}},
+    {"rmdir", "remove an empty directory, or a key", "<key>", CHANGES_KEY("delete", .is_dir = true),
+     .examples = {"rmdir /jobs"}},
     {0},
 };

@@ -1,41 +1,50 @@
 #include "cli/watch/commands.h"
 
 #define AFTER_INDEX                                                                                \
-    {.name = "after-index", .kind = OPT_INT, .text = "watch after the given index", .fallback = "0"}
+    {.name = "after-index",                                                                        \
+     .kind = OPT_INT,                                                                              \
+     .value_name = "index",                                                                        \
+     .text = "begin with the first change after this index, which may be in the past"}
 #define DIRECTORIES                                                                                \
     {.name = "directories", .kind = OPT_BOOL, .text = "also report the removal of a directory"}
 
 static const struct opt_def watch_defs[] = {
-    {.name = "forever", .alias = "f", .kind = OPT_BOOL, .text = "forever watch a key until CTRL+C"},
+    {.name = "forever",
+     .alias = "f",
+     .kind = OPT_BOOL,
+     .text = "print every change until you press Ctrl-C"},
     AFTER_INDEX,
     DIRECTORIES,
     {.name = "recursive",
      .alias = "r",
      .kind = OPT_BOOL,
-     .text = "returns all values for key and child keys"},
+     .text = "also watch all keys below <key>"},
     {.name = "wait",
      .kind = OPT_TIME,
      .value_name = "time",
-     .text = "give up with status 75 after this time; with --forever, end with 0"},
+     .text = "stop after this time, with exit status 75, or 0 with --forever"},
 };
 static const struct opt_def exec_watch_defs[] = {
     AFTER_INDEX,
     DIRECTORIES,
     {.name = "index-file",
      .kind = OPT_TEXT,
-     .text = "run one program at a time, and keep in this file how far it has come"},
+     .value_name = "file",
+     .text = "handle changes one at a time, and save the progress in this file"},
     {.name = "recursive",
      .alias = "r",
      .kind = OPT_BOOL,
-     .text = "watch all values for key and child keys"},
+     .text = "also watch all keys below <key>"},
 };
 
 const struct ctl_command watch_commands[] = {
-    {"watch", "watch a key for changes", "<key>", DEFS(watch_defs), .takes = 1,
-     .surplus = SURPLUS_IGNORED, .prints_event = true, .run = watch_run},
-    {"exec-watch", "watch a key for changes and exec an executable", "<key> -- <command> [args...]",
+    {"watch", "wait for the next change of a key, and print it", "<key>", DEFS(watch_defs),
+     .takes = 1, .surplus = SURPLUS_IGNORED, .prints_event = true, .run = watch_run,
+     .examples = {"watch /motd", "watch --forever --recursive /app"}},
+    {"exec-watch", "run a command after each change of a key", "<key> -- <command> [args...]",
      "The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and\n"
      "   ETCD_WATCH_MODIFIED_INDEX.",
-     DEFS(exec_watch_defs), .takes = SIZE_MAX, .run = exec_watch_run},
+     DEFS(exec_watch_defs), .takes = SIZE_MAX, .run = exec_watch_run,
+     .examples = {"exec-watch -r /app -- sh -c 'echo \"$ETCD_WATCH_KEY has changed\"'"}},
     {0},
 };

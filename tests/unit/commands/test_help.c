@@ -14,20 +14,21 @@ TEST(of_command_with_options)
 {
     struct buf text = {0};
 
-    help_command(&text, "copse", NULL, find("ls"));
-    ck_assert_str_eq(buf_cstr(&text),
-                     "NAME:\n   copse ls - retrieve a directory\n\n"
-                     "USAGE:\n   copse ls [command options] [key]\n\n"
-                     "OPTIONS:\n"
-                     "   --sort           returns result in sorted order\n"
-                     "   --recursive, -r  returns all key names recursively for the given path\n"
-                     "   -p               append slash (/) to directories\n"
-                     "   --long, -l       also print the ttl and the value of each key\n"
-                     "   --quorum, -q     require quorum for get request\n"
-                     "   --consistent     the same as --quorum\n"
-                     "   --at when        read the past: an index, a time (2026-03-02 14:00) or an "
-                     "age (2h)\n"
-                     "   \n");
+    help_command(&text, "etcdctl", NULL, find("ls"));
+    ck_assert_str_eq(
+        buf_cstr(&text),
+        "NAME:\n   etcdctl ls - retrieve a directory\n\n"
+        "USAGE:\n   etcdctl ls [command options] [key]\n\n"
+        "OPTIONS:\n"
+        "   --sort           returns result in sorted order\n"
+        "   --recursive, -r  returns all key names recursively for the given path\n"
+        "   -p               append slash (/) to directories\n"
+        "   --long, -l       also print the TTL and the value of each key\n"
+        "   --quorum, -q     require quorum for get request\n"
+        "   --consistent     the same as --quorum\n"
+        "   --at when        read an earlier version: an index, a time (2026-03-02 14:00) or an "
+        "age (2h)\n"
+        "   \n");
     buf_fini(&text);
 }
 
