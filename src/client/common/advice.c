@@ -35,3 +35,10 @@ void advice_print(const struct session *s, int code)
         }
     }
 }
+
+enum exit_status advice_fail(const struct session *s, const struct fail *f)
+{
+    session_fail(f, EXIT_SERVER);
+    advice_print(s, f->code);
+    return EXIT_SERVER;
+}

@@ -1,0 +1,218 @@
+/* The commands that change a key or a directory. */
+#include "base/err.h"
+#include "base/file.h"
+#include "base/num.h"
+#include "base/proto/v2.h"
+#include "cli/keys/commands.h"
+#include "cli/keys/key_transaction.h"
+#include "client/common/advice.h"
+#include "client/common/key_request.h"
+#include "client/common/print.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static bool does(const struct key_change *c, const char *action)
+{
+    return strcmp(c->action, action) == 0;
+}
+
+/* The value behind the key, or standard input to its end. */
+static enum exit_status read_value(const struct opts *o, struct buf *value)
+{
+    if (o->args_count > 1) {
+        buf_printf(value, "%s", o->args[1]);
+        return EXIT_FINE;
+    }
+
+    int rc = file_read_fd(STDIN_FILENO, SIZE_MAX, value);
+
+    if (rc != 0)
+        return session_fail_text(strerror(-rc), EXIT_ARGUMENTS);
+
+    /* An empty file is a value. An empty pipe is more likely a command that has failed. */
+    struct stat input;
+
+    if (value->len > 0 ||
+        (fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && input.st_size == 0))
+        return EXIT_FINE;
+    return session_fail_text("value required", EXIT_ARGUMENTS);
+}
+
+/* quirk: nothing and 0 mean "do not compare"; a negative index goes out as 2^64 less (swap). */
+static void add_conditions(const struct key_change *c, const struct opts *o, struct buf *query)
+{
+    bool removes = does(c, "delete");
+    int64_t index = opts_int(o, removes ? "with-index" : "swap-with-index");
+    const char *value = opts_text(o, removes ? "with-value" : "swap-with-value");
+
+    if (c->is_dir || opts_flag(o, "dir"))
+        pair_bool(query, "dir", true);
+    if (does(c, "update") || (does(c, "create") && !opts_flag(o, "in-order")))
+        pair_bool(query, "prevExist", does(c, "update"));
+    if (index != 0)
+        pair_number(query, "prevIndex", (uint64_t)index);
+    if (value[0] != '\0')
+        pair_text(query, "prevValue", span_of(value));
+    if (opts_flag(o, "recursive"))
+        pair_bool(query, "recursive", true);
+}
+
+/* Sends the change as a request of the key API. */
+static int change_key(struct session *s, const struct opts *o, const struct key_change *c,
+                      const char *key, struct span value, struct event_reply *out, struct fail *f)
+{
+    bool removes = does(c, "delete"), in_order = opts_flag(o, "in-order");
+    struct key_request r = {
+        .method = removes    ? "DELETE"
+                  : in_order ? "POST"
+                             : "PUT",
+        .key = key,
+        .has_form = !removes,
+        .bare_failure = removes || (does(c, "create") && !in_order),
+    };
+
+    add_conditions(c, o, &r.query);
+    if (opts_int(o, "ttl") > 0)
+        pair_number(&r.form, "ttl", (uint64_t)opts_int(o, "ttl"));
+    if (opts_flag(o, "refresh"))
+        pair_bool(&r.form, "refresh", true);
+    else if (c->has_value)
+        pair_value(&r.form, value);
+
+    int rc = key_request_send(s, &r, out, NULL, f);
+
+    key_request_fini(&r);
+    return rc;
+}
+
+static enum exit_status send_change(struct session *s, const struct opts *o,
+                                    const struct key_change *c, const char *key, struct span value,
+                                    struct event_reply *out)
+{
+    struct fail f = {0};
+    bool is_transaction = key_transaction_is_needed(o);
+    int rc = is_transaction ? key_transaction_send(s, o, c, key, value, out, &f)
+                            : change_key(s, o, c, key, value, out, &f);
+    enum exit_status status = EXIT_FINE;
+
+    if (f.code == V2_NOT_FILE && does(c, "set") && c->is_dir && opts_int(o, "ttl") > 0 &&
+        !session_is_etcdctl(s))
+        status = send_change(s, o, &(struct key_change){"update", .is_dir = true}, key, value, out);
+    else if (rc != 0)
+        status = is_transaction && rc == ERR_USAGE ? session_fail(&f, EXIT_ARGUMENTS)
+                                                   : advice_fail(s, &f);
+    fail_fini(&f);
+    return status;
+}
+
+static void warn_of_empty_condition(const struct key_change *c, const struct opts *o)
+{
+    bool removes = does(c, "delete");
+    const char *value = removes ? "with-value" : "swap-with-value";
+    const char *index = removes ? "with-index" : "swap-with-index";
+
+    if (opts_get(o, value)->set && opts_text(o, value)[0] == '\0' && opts_int(o, index) == 0)
+        fprintf(stderr,
+                "Warning: an empty --%s compares nothing, so the key is %s whatever its value. "
+                "To compare an empty value, use --%s%s.\n",
+                value, removes ? "removed" : "set", index,
+                removes ? "" : "; to write only a key that does not exist, use `copse mk`");
+}
+
+/* A word in the place of the value that was more likely meant otherwise. */
+static void warn_of_value(const struct session *s, const struct opts *o)
+{
+    const char *value = o->args_count > 1 && o->dashes_at > 1 ? o->args[1] : "";
+    struct stat input;
+
+    if ((strcmp(value, "-") == 0 || strcmp(value, "--raw") == 0) &&
+        fstat(STDIN_FILENO, &input) == 0 && (S_ISFIFO(input.st_mode) || S_ISREG(input.st_mode)))
+        fprintf(stderr,
+                "Warning: the value is the word \"%s\", not standard input. Leave the word out to "
+                "store the input, or put `--` before it.\n",
+                value);
+    if (strcmp(value, "--refresh") == 0 && strcmp(s->command, "update") == 0 &&
+        opts_int(o, "ttl") > 0)
+        fprintf(stderr,
+                "Warning: the value is the word \"--refresh\". Put the option before the key "
+                "to renew the ttl, or `--` before the value.\n");
+}
+
+static const struct key_change *change_of_command(const struct session *s)
+{
+    const struct ctl_command *c = keys_commands;
+
+    while (c->name != NULL && strcmp(c->name, s->command) != 0)
+        c++;
+    CP_ASSERT(c->variant != NULL);
+    return c->variant;
+}
+
+enum exit_status key_change_run(struct session *s, const struct opts *o)
+{
+    const struct key_change *c = change_of_command(s);
+    const char *key;
+    struct buf value = {0};
+    struct event_reply e;
+    bool refreshes = opts_flag(o, "refresh");
+
+    if (refreshes && (o->args_count > 1 || opts_int(o, "ttl") <= 0))
+        return session_fail_text(
+            "--refresh needs --ttl, and takes no value: update --refresh --ttl 60 KEY",
+            EXIT_ARGUMENTS);
+    if (!session_is_etcdctl(s)) {
+        warn_of_empty_condition(c, o);
+        warn_of_value(s, o);
+    }
+
+    enum exit_status status = key_begin(s, o, &key);
+
+    if (status == EXIT_FINE && c->has_value && !refreshes)
+        status = read_value(o, &value);
+    if (status == EXIT_FINE)
+        status = send_change(s, o, c, key, buf_as_span(&value), &e);
+    buf_fini(&value);
+    if (status != EXIT_FINE)
+        return status;
+    if (c->has_value || strcmp(s->output, "simple") != 0 ||
+        (does(c, "delete") && !node_is_dir(e.node)))
+        print_show_event(&e, s->output);
+    event_reply_fini(&e);
+    return EXIT_FINE;
+}
+
+enum exit_status incr_run(struct session *s, const struct opts *o)
+{
+    struct key_request r = {.method = "PATCH", .has_form = true};
+    struct event_reply e = {0};
+    struct fail f = {0};
+    const char *by = o->args_count > 1 ? o->args[1] : "1";
+    int64_t number;
+
+    if (!num_i64(span_of(by), &number)) {
+        fprintf(stderr, "Error:  not a whole number: %s\n", by);
+        return EXIT_ARGUMENTS;
+    }
+
+    enum exit_status status = key_begin(s, o, &r.key);
+
+    if (status != EXIT_FINE)
+        return status;
+    pair_text(&r.form, "incr", span_of(by));
+    if (opts_int(o, "ttl") > 0)
+        pair_number(&r.form, "ttl", (uint64_t)opts_int(o, "ttl"));
+    if (key_request_send(s, &r, &e, NULL, &f) == 0)
+        print_show_event(&e, s->output);
+    else if (s->client.last_status == 405)
+        status = session_fail_text(
+            "the server does not support incr: a newer version of copse does", EXIT_SERVER);
+    else
+        status = advice_fail(s, &f);
+    event_reply_fini(&e);
+    key_request_fini(&r);
+    fail_fini(&f);
+    return status;
+}

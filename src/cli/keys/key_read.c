@@ -1,0 +1,127 @@
+#include "cli/keys/key_read.h"
+
+#include "base/clock.h"
+#include "base/num.h"
+#include "base/proto/limits.h"
+#include "client/common/advice.h"
+#include "client/common/key_request.h"
+#include "client/common/when.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* The longest wait of one member for a majority, unless --quorum is given. */
+#define QUORUM_WAIT_S_MAX 3
+
+enum read_kind {
+    READ_AS_ASKED, /* with a quorum if the options say so */
+    READ_LATEST,   /* with a quorum, but a member that has none gives up soon */
+};
+
+bool key_read_lists_names(const struct session *s)
+{
+    return strcmp(s->command, "ls") == 0 && strcmp(s->output, "simple") == 0;
+}
+
+/* AT may be empty. A server that waits gives up before the client does, as it can say why. */
+static int send_read(struct session *s, const struct opts *o, const char *key, struct span at,
+                     enum read_kind kind, struct http_reply *reply, struct fail *f)
+{
+    struct key_request r = {.method = "GET", .key = key, .is_past = at.len > 0};
+    bool waits = opts_get(o, "min-index")->set;
+    int64_t timeout_ns = s->client.header_timeout_ns;
+    uint64_t patience_s = timeout_ns > 0 ? (uint64_t)((timeout_ns - 1) / NS_PER_S) : UINT64_MAX;
+
+    if (waits)
+        buf_printf(&r.query, "minIndex=%lld", (long long)opts_int(o, "min-index"));
+    if (key_read_lists_names(s) && !opts_flag(o, "long") && !session_is_etcdctl(s))
+        pair_bool(&r.query, "keys", true); /* etcd ignores it, and sends the values too */
+    pair_bool(&r.query, "quorum",
+              kind == READ_LATEST || opts_flag(o, "quorum") || opts_flag(o, "consistent"));
+    if (opts_flag(o, "raw"))
+        pair_bool(&r.query, "raw", true);
+    pair_bool(&r.query, "recursive", opts_flag(o, "recursive"));
+    pair_bool(&r.query, "sorted", opts_flag(o, "sort"));
+    if (kind == READ_LATEST)
+        pair_number(&r.query, "timeout", num_max(1, num_min(patience_s, QUORUM_WAIT_S_MAX)));
+    else if (waits && patience_s <= LIMIT_READ_TIMEOUT_S)
+        pair_number(&r.query, "timeout", patience_s);
+    if (r.is_past)
+        pair_text(&r.query, "at", at);
+
+    int rc = key_request_exchange(s, &r, reply, f);
+
+    key_request_fini(&r);
+    return rc;
+}
+
+bool key_read_renew_time(struct session *s)
+{
+    if (!opts_get(s->global, "total-timeout")->set)
+        session_start_clock(s);
+    return client_has_time(&s->client);
+}
+
+/* Whether the read has got no response from any member, and there is time for another. */
+static bool may_read_again(struct session *s, int rc)
+{
+    return rc != 0 && s->client.last_status == 0 && key_read_renew_time(s);
+}
+
+/* An old value with a warning is more useful during an outage than none. A timeout does not prove
+ * that the majority is lost, so the quorum read is then tried once more. */
+static int read_latest(struct session *s, const struct opts *o, const char *key,
+                       struct http_reply *reply, struct fail *f)
+{
+    int rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
+
+    if (f->cause == FAIL_SILENT && may_read_again(s, rc))
+        rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
+    if (!may_read_again(s, rc))
+        return rc;
+
+    const char *why = f->cause == FAIL_SILENT ? "the members were too slow to confirm this"
+                                              : "no majority of the members has confirmed this";
+
+    rc = send_read(s, o, key, SPAN(""), READ_AS_ASKED, reply, f);
+
+    bool waits_on = s->client.limit_ns > 0 && reply->status != 200; /* get --wait reads again */
+
+    if (rc == 0 && !waits_on)
+        fprintf(stderr, "Warning: %s, so it may be out of date. See `%s status`.\n", why,
+                s->program);
+    return rc;
+}
+
+static bool says_how_fresh(const struct opts *o)
+{
+    return opts_get(o, "quorum")->set || opts_get(o, "consistent")->set ||
+           opts_get(o, "min-index")->set || opts_get(o, "at")->set;
+}
+
+int key_read_send(struct session *s, const struct opts *o, const char *key, struct span at,
+                  struct http_reply *reply, struct fail *f)
+{
+    if (session_is_etcdctl(s) || says_how_fresh(o))
+        return send_read(s, o, key, at, READ_AS_ASKED, reply, f);
+    return read_latest(s, o, key, reply, f);
+}
+
+enum exit_status key_read(struct session *s, const struct opts *o, const char *key,
+                          key_reader *reader, struct event_reply *out)
+{
+    struct buf at = {0};
+
+    if (when_option(o, "at", &at) != EXIT_FINE || when_check_index(s, o, "at", key) != EXIT_FINE) {
+        buf_fini(&at);
+        return EXIT_ARGUMENTS;
+    }
+
+    struct fail f = {0};
+    int rc = reader(s, o, key, buf_as_span(&at), out, &f);
+    enum exit_status status = rc == 0 ? EXIT_FINE : advice_fail(s, &f);
+
+    buf_fini(&at);
+    fail_fini(&f);
+    return status;
+}

@@ -1,0 +1,120 @@
+/* ls: prints the names in a directory, and a long list while it arrives. */
+#include "base/err.h"
+#include "base/json/gojson.h"
+#include "base/num.h"
+#include "cli/keys/commands.h"
+#include "cli/keys/key_read.h"
+#include "client/common/print.h"
+#include "client/tree/listed_names.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <unistd.h>
+
+/* `ls` holds back this much output, so that it can start again if its member fails. */
+#define NAMES_HELD_BYTES ((size_t)1 << 20)
+
+/* Prints TEXT from *PRINTED on, as far as standard output takes it without blocking. If a slow pipe
+ * kept us from reading, the server would end the response. */
+static void print_some(struct buf *text, size_t *printed)
+{
+    struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
+
+    while (*printed < text->len && poll(&out, 1, 0) > 0) {
+        size_t bytes = num_min(text->len - *printed, PIPE_BUF);
+
+        print_out(&(struct buf){.ptr = text->ptr + *printed, .len = bytes});
+        *printed += bytes;
+    }
+    if (*printed == text->len)
+        text->len = *printed = 0;
+}
+
+/* Prints the names, and a long list while it comes. The default time limit counts from the last
+ * piece. Sets *MAY_REPEAT if the list broke off before anything was printed. */
+static int take_names(struct session *s, const struct opts *o, struct http_reply *reply,
+                      bool *may_repeat, struct fail *f)
+{
+    struct listed_names names = {
+        .is_long = opts_flag(o, "long"), .slash = opts_flag(o, "p"), .colour = print_may_colour()};
+    struct span piece = buf_as_span(&reply->body);
+    struct buf text = {0};
+    size_t printed = 0;
+    bool is_held = true;
+    int rc = reply_check(reply, f);
+
+    if (rc == 0 && reply->stream == NULL && gojson_check(piece, &f->text))
+        listed_names_take(&names, piece, &text);
+    while (rc == 0 && reply->stream != NULL && !names.is_complete) {
+        is_held = is_held && text.len <= NAMES_HELD_BYTES;
+        if (!is_held)
+            print_some(&text, &printed);
+        if (key_read_renew_time(s)) {
+            rc = http_read_line(reply, s->client.deadline_ns, &piece, f);
+        } else {
+            buf_lit(&f->text, "context deadline exceeded");
+            rc = ERR_NET;
+        }
+        if (rc == 0)
+            listed_names_take(&names, piece, &text);
+        else
+            buf_lit(&f->text, ": the list of names is incomplete");
+    }
+    if (rc == 0 && !names.is_complete)
+        rc = reply_invalid_json(f);
+    *may_repeat = rc != 0 && reply->stream != NULL && is_held;
+    if (text.len > printed && !*may_repeat)
+        print_out(&(struct buf){.ptr = text.ptr + printed, .len = text.len - printed});
+    listed_names_fini(&names);
+    buf_fini(&text);
+    return rc;
+}
+
+static int list_names(struct session *s, const struct opts *o, const char *key, struct span at,
+                      struct http_reply *reply, struct fail *f)
+{
+    for (size_t attempts = 1;; attempts++) {
+        bool may_repeat = false;
+        int rc = key_read_send(s, o, key, at, reply, f);
+
+        if (rc == 0)
+            rc = take_names(s, o, reply, &may_repeat, f);
+        if (!may_repeat || attempts >= s->client.endpoints.count || !key_read_renew_time(s))
+            return rc;
+        client_turn(&s->client);
+    }
+}
+
+/* Fills OUT, or prints names instead. */
+static int try_read(struct session *s, const struct opts *o, const char *key, struct span at,
+                    struct event_reply *out, struct fail *f)
+{
+    struct http_reply reply = {0};
+    bool lists_names = key_read_lists_names(s);
+
+    http_read_in_pieces(s->client.http, lists_names);
+
+    int rc = lists_names ? list_names(s, o, key, at, &reply, f)
+                         : key_read_send(s, o, key, at, &reply, f);
+
+    if (rc == 0 && !lists_names)
+        rc = reply_event(&reply, out, f);
+    http_read_in_pieces(s->client.http, false);
+    http_reply_fini(&reply);
+    return rc;
+}
+
+enum exit_status ls_run(struct session *s, const struct opts *o)
+{
+    struct event_reply e = {0};
+    enum exit_status status = session_open(s, true);
+
+    if (status != EXIT_FINE)
+        return status;
+    session_start_clock(s);
+    status = key_read(s, o, o->args_count > 0 ? o->args[0] : "/", try_read, &e);
+    if (status == EXIT_FINE && !key_read_lists_names(s))
+        print_show_event(&e, s->output);
+    event_reply_fini(&e);
+    return status;
+}
