@@ -22,6 +22,7 @@ struct dumping {
     struct buf out;
     struct buf file;       /* of LAST */
     struct wal_place last; /* the last record that was read */
+    uint64_t last_index;   /* of the last entry or mark that was read */
     bool is_incomplete;    /* something was damaged or not readable, and has been reported */
 };
 
@@ -58,9 +59,11 @@ static int on_record(void *ctx, const struct wal_place *place, const struct wal_
     buf_clear(&d->file);
     buf_span(&d->file, span_of(place->file));
     d->last = (struct wal_place){buf_cstr(&d->file), place->at, place->bytes};
+    if (r->type == WAL_ENTRY || r->type == WAL_MARK)
+        d->last_index = r->type == WAL_ENTRY ? r->entry.index : r->mark.index;
     if (!wanted(d, r))
         return 0;
-    entry_line(&d->out, place, r);
+    entry_line(&d->out, place, r, d->last_index);
     return flush(d, PIECE_BYTES, e);
 }
 

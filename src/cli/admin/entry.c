@@ -389,7 +389,8 @@ void entry_place(struct buf *b, const char *file, uint64_t offset)
     put_u64(b, "offset", offset);
 }
 
-void entry_line(struct buf *b, const struct wal_place *place, const struct wal_record *r)
+void entry_line(struct buf *b, const struct wal_place *place, const struct wal_record *r,
+                uint64_t last_index)
 {
     static const char *const names[] = {[WAL_IDENTITY] = "identity",
                                         [WAL_STATE] = "state",
@@ -406,6 +407,8 @@ void entry_line(struct buf *b, const struct wal_place *place, const struct wal_r
     case WAL_STATE:
         put_u64(b, "term", r->state.term);
         put_hex(b, "vote", r->state.vote);
+        if (last_index != 0)
+            put_u64(b, "index", last_index);
         break;
     case WAL_ENTRY:
         put_entry(b, r);

@@ -5,7 +5,9 @@
 #include "storage/disk/wal.h"
 
 /* Appends the line and its newline. An entry that cannot be read has its bytes as base64 under
- * "unknown64". */
-void entry_line(struct buf *out, const struct wal_place *place, const struct wal_record *r);
+ * "unknown64". A state shows LAST_INDEX, that of the entry or mark before it, unless that is 0. So
+ * the last line says where the log ends, also after a clean stop. */
+void entry_line(struct buf *out, const struct wal_place *place, const struct wal_record *r,
+                uint64_t last_index);
 /* Appends `{"file":"NAME","offset":N` without a closing brace; NAME is the last part of FILE. */
 void entry_place(struct buf *out, const char *file, uint64_t offset);

@@ -109,9 +109,9 @@ static void on_segment(void *ctx, const struct wal_segment *s)
         printf(", %" PRIu64 " bytes behind them are being written", s->torn_bytes);
     else if (s->torn_bytes > 0)
         printf(", a torn end of %" PRIu64
-               " bytes (a write that was never acknowledged; the next start clears it)",
+               " bytes (the last write was interrupted or is damaged; the next start drops it)",
                s->torn_bytes);
-    printf(": sound\n");
+    printf(": sound%s\n", s->torn_bytes > 0 && !v->live ? " up to there" : "");
 }
 
 static int verify_log(struct verifying *v, const char *dir, uint64_t cluster, bool fresh_is_bad,
@@ -216,6 +216,8 @@ enum exit_status verify_run(struct session *s, const struct opts *o)
     int rv = admin_check_argument(o, "name the directory or snapshot to verify", &e);
     if (rv == 0)
         rv = source_find(&source, &e);
+    if (rv == 0 && source.salvage && source.kind != SOURCE_ETCD)
+        rv = err_set(&e, ERR_USAGE, "--salvage is only for directories of etcd");
     if (rv == 0)
         rv = source.kind == SOURCE_COPSE ? verify_datadir(&v, &source, &e)
                                          : verify_whole(&v, &source, &e);

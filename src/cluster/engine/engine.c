@@ -602,7 +602,7 @@ void engine_halt(struct engine *e)
         engine_end(e);
     else
         pthread_join(e->thread, NULL);
-    wal_close(e->env.wal);
+    wal_close_sealed(e->env.wal);
     e->env.wal = NULL;
 }
 

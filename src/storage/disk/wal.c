@@ -412,7 +412,8 @@ static bool flush_locked(struct wal *w)
     return wake;
 }
 
-void wal_close(struct wal *w)
+/* Afterwards the caller may do the work of the log thread. */
+static void finish_writing(struct wal *w)
 {
     spare_give_up(w->spare);
     pthread_mutex_lock(&w->lock);
@@ -425,9 +426,35 @@ void wal_close(struct wal *w)
             continue;
     else
         pthread_join(w->thread, NULL);
+}
+
+static void close_files(struct wal *w)
+{
     spare_stop(w->spare);
     close_segment(w);
     wal_free(w);
+}
+
+void wal_close(struct wal *w)
+{
+    finish_writing(w);
+    close_files(w);
+}
+
+void wal_close_sealed(struct wal *w)
+{
+    uint64_t busy_ms = atomic_load(&w->busy_ms);
+    bool hangs = busy_ms != 0 && busy_ms == atomic_load(&w->hang_ms);
+    finish_writing(w);
+    pthread_mutex_lock(&w->lock);
+    int trouble = w->trouble;
+    pthread_mutex_unlock(&w->lock);
+    if (!hangs && trouble == 0) {
+        struct wal_record seal = {.type = WAL_STATE, .state = {w->tail.term, w->tail.vote}};
+        record_encode(&w->writing, &seal);
+        (void)write_batch(w); /* after the stop, it drops what finds no room */
+    }
+    close_files(w);
 }
 
 uint64_t wal_append(struct wal *w, const struct wal_record *r)

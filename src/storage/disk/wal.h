@@ -102,6 +102,10 @@ int wal_open(struct wal **out, const struct wal_conf *conf, struct wal_info *inf
 /* Makes all durable (unless the disk is full: what found no room is dropped, with a log line),
  * stops the threads, frees. */
 void wal_close(struct wal *w);
+/* As wal_close, for a clean stop. It ends the log with a batch that only repeats the term and the
+ * vote, so that damage to the last write cannot pass for a torn end. That batch gets one try, and
+ * none if the disk is full or hangs, or the log is gone. */
+void wal_close_sealed(struct wal *w);
 
 /* Copies the record behind those appended before; returns its log sequence number: 1, 2, … since
  * wal_open. Nothing is written before wal_flush, unless WAL_PENDING_BYTES wait: then it flushes,

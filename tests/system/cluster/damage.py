@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # suites: slow address long
 """Damaged, missing, foreign and future files of a stopped member, and the program started on them: either every value is
-there, or it refuses with exit code 1 and a line that names the file and the next step. Only what begins within the very
-last write may pass for a write that was never finished, and that is said.
+there, or it refuses with exit code 1 and a line that names the file and the next step. The member was stopped cleanly, so only
+damage to the seal after its last write may pass for a torn end.
 
   COPSE=src/copse damage.py [NAME ...]
 
@@ -28,7 +28,6 @@ KEYS = 60
 FLAGS = ["--snapshot-count", "20"]
 WAL, SNAP = "data/member/wal", "data/member/snap"
 HEAD = 96
-LAST = {"/last": None}  # what the last writes wrote
 STEPS = re.compile(r"restore|give another|stop that one|use the program|put it back|move it away|a version of copse|look into")
 
 
@@ -157,20 +156,20 @@ class Base:
         return [json.loads(line) for line in out.split(b"\n") if line]
 
 
-# ---- the cases: (name, damage, what may be: "sound", "refused", "either", or "torn"; texts that must be said)
+# ---- the cases: (name, damage, what may be: "sound", "refused" or "either"; texts that must be said)
 
 def flips_of_log(base, r):
     name = base.files(WAL)[-1]
     data, places = base.read(name), [p["offset"] for p in base.records() if p["bytes"] > 0]
     for at in (0, 8, 12, 16, 20, 24, 32, 40, 48, 56, 64, 72, 80, 88):
         yield "log: bit in the head at %d" % at, flip(name, at + r.randrange(2), r.randrange(8)), "refused", [name]
-    for which in (0, len(places) // 2, -3):
+    for which in (0, len(places) // 2, -2):
         for field in (0, 4, 8, 12, 16, 20, 21, 22, 24, 32, 38):
             yield "log: bit at %d of record %d" % (field, which), flip(name, places[which] + field, r.randrange(8)), \
                 "refused", [name, "offset"]
     used = len(data.rstrip(b"\0"))
     for field in (0, 4, 8, 12, 20, 24, 45):
-        yield "log: bit at %d of the last write" % field, flip(name, places[-1] + field, r.randrange(8)), "torn", []
+        yield "log: bit at %d of the seal" % field, flip(name, places[-1] + field, r.randrange(8)), "sound", ["wal.torn_tail"]
     for at in (used + 9, (used + len(data)) // 2, len(data) - 1):
         yield "log: bit in the zeros at %d" % at, flip(name, at, r.randrange(8)), "sound", ["wal.torn_tail"]
 
@@ -276,15 +275,14 @@ def judge(base, top, may, texts):
         member.process.kill()
         code = member.process.wait()
         said = member.tail()
-        if may in ("sound", "torn") or code != 1 or os.path.join(top, "data") not in said or not STEPS.search(said):
+        if may == "sound" or code != 1 or os.path.join(top, "data") not in said or not STEPS.search(said):
             return "%s; %s" % (e, said), True
         return next(("does not say %r: %s" % (t, said) for t in texts if t not in said), None), True
     have, said = recovery.values(member), member.tail()
     code = member.stop()
     if may == "refused":
         return "it started: " + said, False
-    lost = have != base.expected
-    if lost and not (may == "torn" and "wal.torn_tail" in said and dict(have, **LAST) == dict(base.expected, **LAST)):
+    if have != base.expected:
         return "%d values, expected %d: %s" % (len(have), len(base.expected), said), False
     if code != 0:
         return "a clean stop failed: " + member.tail(), False

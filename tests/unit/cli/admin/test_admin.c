@@ -20,7 +20,7 @@ static void expect_line(const struct wal_record *r, const char *want)
 {
     struct wal_place place = {.file = "/d/member/wal/1.wal", .at = 96, .bytes = 40};
     struct buf b = {0};
-    entry_line(&b, &place, r);
+    entry_line(&b, &place, r, 4);
     ck_assert_str_eq(buf_cstr(&b), want);
     buf_fini(&b);
 }
@@ -40,7 +40,7 @@ static struct wal_record entry(uint64_t index, enum entry_type kind, struct span
 TEST(lines_of_records)
 {
     struct wal_record r = {.type = WAL_STATE, .state = {.term = 3, .vote = 0xab}};
-    expect_line(&r, PLACE "\"state\",\"term\":3,\"vote\":\"00000000000000ab\"}\n");
+    expect_line(&r, PLACE "\"state\",\"term\":3,\"vote\":\"00000000000000ab\",\"index\":4}\n");
     r = (struct wal_record){.type = WAL_MARK, .mark = {.index = 9, .term = 3}};
     expect_line(&r, PLACE "\"mark\",\"index\":9,\"term\":3}\n");
     r = entry(5, ENTRY_BARRIER, SPAN(""));
