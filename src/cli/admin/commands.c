@@ -3,14 +3,14 @@
 #include <stdio.h>
 
 #define SALVAGE_OPTION                                                                             \
-    {.name = "salvage", .kind = OPT_BOOL, .text = "read a damaged etcd log up to the damage"}
+    {.name = "salvage", .kind = OPT_BOOL, .text = "read a damaged log up to the damage"}
 #define TEXT_OPTION(option, value, help)                                                           \
     {.name = (option), .kind = OPT_TEXT, .value_name = (value), .text = (help)}
 
 static const struct opt_def verify_defs[] = {
     TEXT_OPTION("wal-dir", "DIR",
                 "directory of the write-ahead log (default: member/wal in the data directory)"),
-    SALVAGE_OPTION,
+    {.name = "salvage", .kind = OPT_BOOL, .text = "read a damaged etcd log up to the damage"},
 };
 static const struct opt_def dump_defs[] = {
     {.name = "log", .kind = OPT_BOOL, .text = "print only the write-ahead log"},

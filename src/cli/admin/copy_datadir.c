@@ -21,6 +21,10 @@
 #define SNAPSHOT_PERCENT 40
 #define LOG_PERCENT      60
 
+/* More elections than can have followed a backup. Patroni ignores a cluster whose term is lower
+ * than one that it has seen under the same cluster id. */
+#define TERM_GAP 1000000
+
 struct copying {
     const struct copy_conf *conf;
     struct copy_info *info;
@@ -104,6 +108,10 @@ static int gather_log(struct copying *c, struct err *e)
                             .ctx = c};
     struct wal_info info;
     int rv = wal_look(&look, &info, e);
+    c->info->is_salvaged =
+        rv == ERR_CORRUPT && c->conf->salvage && log_after_snapshot_last(&c->log.end) > 0;
+    if (c->info->is_salvaged)
+        return 0;
     if (rv == 0 && info.fresh)
         rv = err_set(e, -ENOENT, "there is no log in %s", c->conf->from_wal);
     return rv;
@@ -247,6 +255,8 @@ static int write_log(struct copying *c, struct err *e)
     if (!info.fresh)
         rv = err_set(e, ERR_USAGE, "there is a log in %s already", conf.dir);
     state.state.term = c->log.end.term > c->mark.term ? c->log.end.term : c->mark.term;
+    if (c->conf->raise_index)
+        state.state.term += TERM_GAP;
     mark.mark.index = c->mark.index;
     mark.mark.term = c->mark.term;
     if (rv == 0) {

@@ -19,10 +19,11 @@ struct copy_conf {
     const char *from_wal, *from_snap; /* directories, or NULL */
     const char *snapshot;             /* file, or NULL */
     struct load_result *loaded;       /* its store is taken; or NULL */
+    bool salvage;                     /* of a damaged log, take what is before the damage */
     /* To: empty directories. */
     const char *to_wal, *to_snap;
     uint64_t cluster_id, member_id; /* the new ones */
-    bool raise_index;               /* by INDEX_GAP: state_machine_raise */
+    bool raise_index;               /* by INDEX_GAP, and the term with it */
     /* All members of the new cluster; for each of them the same is to be copied. */
     unsigned n_founders;
     const struct founder *founders;
@@ -38,6 +39,7 @@ struct copy_info {
     uint64_t last_index, entries;
     uint64_t index; /* of the key space */
     uint64_t hash;  /* of what was copied: its place in the log, all nodes, and etcd's record */
+    bool is_salvaged; /* the log was taken only up to some damage */
 };
 
 /* All is durable on 0, except the names of TO's directories themselves. Every entry is taken,

@@ -101,6 +101,10 @@ static int restore(const struct session *s, const struct opts *o, const struct i
                        "%s is the directory of one member; run copse backup --data-dir %s "
                        "--backup-dir NEW once, then restore NEW on every machine with --as-member",
                        o->args[0], o->args[0]);
+    if (source.kind == SOURCE_COPSE && source.salvage && opts_flag(o, "keep-index"))
+        return err_set(e, ERR_USAGE,
+                       "--salvage can lose writes, whose indexes must not be used again; leave "
+                       "out --keep-index");
     struct copy_conf conf = {
         .cluster_id = id->initial.cluster_id,
         .member_id = id->self->id,

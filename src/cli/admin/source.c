@@ -62,8 +62,8 @@ int source_find(struct source *s, struct err *e)
             rv = check_open(s->path, "/member/wal", e);
         s->kind = rv == 0 && etcd_dir_is(s->path, s->wal_dir) ? SOURCE_ETCD : SOURCE_COPSE;
     }
-    if (rv == 0 && s->salvage && s->kind != SOURCE_ETCD)
-        rv = err_set(e, ERR_USAGE, "--salvage is only for directories of etcd");
+    if (rv == 0 && s->salvage && s->kind == SOURCE_FILE)
+        rv = err_set(e, ERR_USAGE, "--salvage is only for data directories");
     return rv;
 }
 
@@ -205,8 +205,14 @@ int source_copy(struct source *s, struct copy_conf conf, const char *dir, const 
     conf.from_wal = s->wal_dir != NULL ? s->wal_dir : from.wal;
     conf.from_snap = from.snap;
     conf.progress = s->line;
+    conf.salvage = s->salvage;
     if (rv == 0)
         rv = write_target(s, &conf, restores, dir, log, info, e);
+    if (rv == 0 && info->is_salvaged)
+        fprintf(stderr,
+                "copse: %s: the write-ahead log is damaged, so all writes after entry %" PRIu64
+                " are left out. copse dump shows those that can still be read\n",
+                s->command, info->last_index);
     load_result_fini(&loaded);
     datadir_close(&from);
     return rv;

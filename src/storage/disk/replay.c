@@ -11,7 +11,8 @@
 
 #define WHAT_TO_DO                                                                                 \
     "move this member's data away; then remove it from the cluster and add it again, or, if no "   \
-    "other member has the data, restore a backup"
+    "other member has the data, restore a backup. copse backup --salvage makes one of the data "   \
+    "before the damage"
 
 #define BAD_AMONG_GOOD "a bad record, with good ones behind it"
 

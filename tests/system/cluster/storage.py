@@ -173,7 +173,7 @@ def test_flipped_log(c):
         shutil.rmtree(c.path("b"), ignore_errors=True)
         flip(segment, at, bit)
     expect(["verify", data], 0)
-    # The very last write looks like a torn end: it is said, and nothing is lost before it.
+    # Damage to the seal of the clean stop looks like a torn end, and nothing is lost before it.
     flip(segment, last + 30, 3)
     expect(["verify", data], 0, "torn end")
 
@@ -416,6 +416,20 @@ def test_snapshot_restore(c):
     flip(c.path("renamed.jsonl"), 500, 2)
     expect(["restore", c.path("renamed.jsonl"), "--data-dir", c.path("new2")], 1, "renamed.jsonl")
     assert not os.path.exists(c.path("new2", "member"))
+
+
+def test_a_restore_does_not_lower_the_term(c):
+    """Patroni would ignore the cluster."""
+    def term(m):
+        return int(m.ask("GET", "/v2/keys/").headers["X-Raft-Term"])
+    m = c.member()
+    m.ctl("backup", c.path("backup"))
+    for _ in range(3):
+        m.stop()
+        m.start()
+    expect(["restore", c.path("backup"), "--data-dir", c.path("raised")], 0)
+    expect(["restore", c.path("backup"), "--data-dir", c.path("kept"), "--keep-index"], 0)
+    assert term(c.member("kept")) < term(m) < term(c.member("raised"))
 
 
 def ask_as(m, user, method, path, body=None):
