@@ -52,10 +52,11 @@ static bool waits(const struct api_call *call, const struct keys_request *k, str
 /* What the request names is what is asked for, not what it comes to: /a/ is not /a. */
 static bool admit(const struct api_call *call, const struct keys_request *k, struct api_result *out)
 {
+    bool tells_of_hidden = k->scope.hidden || k->scope.sizes;
     struct grant_ask ask = {.need = k->kind == KEYS_WRITE ? GRANT_WRITE : GRANT_READ,
                             .key = call->path,
-                            .recursive = k->recursive || k->scope.depth > 1 || k->scope.hidden,
-                            .as_etcd = k->recursive && !k->scope.hidden && !k->has_at};
+                            .recursive = k->recursive || k->scope.depth > 1 || tells_of_hidden,
+                            .as_etcd = k->recursive && !tells_of_hidden && !k->has_at};
     return k->kind == KEYS_WATCH ? admit_watch(call, k, &ask, out) : api_admit(call, &ask, out);
 }
 

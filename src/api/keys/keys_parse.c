@@ -141,9 +141,11 @@ static bool read_scope(struct keys_draft *d)
     const struct form *f = &d->form;
     struct render_scope *s = &d->k->scope;
     uint64_t depth = s->depth;
+    s->keys = s->sizes = span_eq(f->value[FORM_KEYS], SPAN("sizes"));
     if (!read_u64(d, FORM_DEPTH, V2_INVALID_FIELD, &depth) ||
         !read_u64(d, FORM_LIMIT, V2_INVALID_FIELD, &s->limit) ||
-        !read_flag(d, FORM_KEYS, &s->keys) || !read_flag(d, FORM_HIDDEN, &s->hidden))
+        (!s->sizes && !read_flag(d, FORM_KEYS, &s->keys)) ||
+        !read_flag(d, FORM_HIDDEN, &s->hidden))
         return false;
     s->counts = form_has(f, FORM_DEPTH);
     if (s->counts && depth > LIMIT_PATH_DEPTH)

@@ -152,8 +152,8 @@ static const uint64_t known_names =
 
 static uint64_t options_of(const struct render_scope *s)
 {
-    return (uint64_t)s->depth << 4 |
-           (uint64_t)(s->hidden << 3 | s->keys << 2 | s->lines << 1 | s->counts);
+    return (uint64_t)s->depth << 5 |
+           (uint64_t)(s->sizes << 4 | s->hidden << 3 | s->keys << 2 | s->lines << 1 | s->counts);
 }
 
 struct blob *listing_cache_get(struct listing_cache *cache, const struct node *node,

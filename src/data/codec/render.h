@@ -33,6 +33,7 @@ struct render_scope {
     uint32_t depth;    /* how many levels below it: 1 in v2, or RENDER_ALL */
     bool hidden;       /* names that begin with _, too */
     bool keys;         /* no values */
+    bool sizes;        /* in their place, the memory and the number of keys of each node */
     bool lines;        /* keys alone, one a line, escaped; a directory ends with '/' */
     bool counts;       /* a directory that is not opened says how many files are below it */
     bool no_ttl;       /* for the past: expiration, but no time left */

@@ -8,7 +8,10 @@
 #include "base/proto/url.h"
 #include "base/put.h"
 #include "data/codec/render_priv.h"
+#include "data/store/footprint.h"
 #include "data/store/path.h"
+
+#include <inttypes.h>
 
 struct level {
     struct read_cursor cursor;
@@ -90,6 +93,21 @@ static void add_line(struct render_get *g, struct buf *b, bool dir)
     buf_char(b, '\n');
 }
 
+/* Unlike other listings in lines, this one has a line for the directory at the top. */
+static void add_head_with_sizes(struct render_get *g, struct buf *b, const struct node *n,
+                                const struct node_view *view)
+{
+    uint64_t bytes = footprint_of_node(n), count = view->dir ? node_file_count(n) : 1;
+
+    if (g->scope.lines) {
+        buf_printf(b, "%" PRIu64 " %" PRIu64 " ", bytes, count);
+        add_line(g, b, view->dir);
+    } else {
+        render_node_head(b, buf_as_span(&g->key), view, false, g->time);
+        buf_printf(b, ",\"bytes\":%" PRIu64 ",\"count\":%" PRIu64, bytes, count);
+    }
+}
+
 /* Writes the node named by g->key; a directory stays open, for its children, when its level is
  * shown. */
 static void add_node(struct render_get *g, struct buf *b, const struct node *n)
@@ -102,7 +120,9 @@ static void add_node(struct render_get *g, struct buf *b, const struct node *n)
     if (g->scope.no_ttl)
         g->time.now_ns = view.expires_ns; /* a ttl of 0 is left out */
 
-    if (!g->scope.lines)
+    if (g->scope.sizes)
+        add_head_with_sizes(g, b, n, &view);
+    else if (!g->scope.lines)
         render_node_head(b, buf_as_span(&g->key), &view, !g->scope.keys, g->time);
     else if (n != g->top || !view.dir)
         add_line(g, b, view.dir);
@@ -112,7 +132,7 @@ static void add_node(struct render_get *g, struct buf *b, const struct node *n)
     }
     if (g->scope.lines)
         return;
-    if (view.dir && g->scope.counts) {
+    if (view.dir && g->scope.counts && !g->scope.sizes) {
         buf_lit(b, ",\"count\":");
         buf_u64(b, node_file_count(n));
     }

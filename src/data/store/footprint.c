@@ -20,6 +20,11 @@ static inline uint64_t tree_bytes(const struct node *n)
     return below->files * FILE_BYTES + (below->dirs + 1) * DIR_BYTES + below->bytes + n->name_len;
 }
 
+uint64_t footprint_of_node(const struct node *n)
+{
+    return tree_bytes(n);
+}
+
 uint64_t footprint_of_store(const struct store *s)
 {
     const struct draft *d = &s->draft;

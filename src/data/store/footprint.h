@@ -5,7 +5,10 @@
 #include "data/store/store.h"
 
 struct account_op;
+struct node;
 
+/* With all below it, timers and history aside, in constant time. Readers may call this too. */
+uint64_t footprint_of_node(const struct node *n);
 /* Of the open version. */
 uint64_t footprint_of_store(const struct store *s);
 /* Visits every user and role. NULL is fine. */

@@ -184,6 +184,7 @@ def test_a_listing_shows_only_visible_children_without_a_star():
     with Server() as server:
         for query in NEED_A_STAR:
             assert b"secret" in server.check(Row("GET", "/v2/keys/dir?" + query, "read:/dir*")).body, query
+        server.check(Row("GET", "/v2/keys/dir?keys=sizes", "read:/dir*"))
         for query in NEED_THE_KEY + NOT_FOR_LISTINGS:
             got = server.ask_with(["read:/dir"], Row("GET", "/v2/keys/dir?" + query, ""))
             assert got.status == 200 or (got.status == 400 and query in NOT_FOR_LISTINGS), (query, got)
