@@ -2,6 +2,7 @@
 
 #include "base/linelog.h"
 #include "base/log.h"
+#include "base/num.h"
 #include "data/auth/basic.h"
 
 #include <arpa/inet.h>
@@ -12,6 +13,8 @@
 
 #define USER_BYTES   (LIMIT_ACCOUNT_NAME + 1) /* and the colon */
 #define CLIENT_BYTES (INET6_ADDRSTRLEN + 10)
+
+#define DEBUG_PATH_BYTES 512 /* longer paths are cut, so that a client cannot flood the journal */
 
 static const char *const methods[] = {
     [V2_M_GET] = "GET",     [V2_M_HEAD] = "HEAD",     [V2_M_PUT] = "PUT",
@@ -102,11 +105,25 @@ static void audit_results(struct request *k, const struct api_reply *r)
             audit(k, r, r->results[i]);
 }
 
+/* The log's rate limit makes these lines a sample of a busy member's requests. */
+static void log_for_debugging(const struct request *k)
+{
+    char client[CLIENT_BYTES], name[USER_BYTES];
+    struct span user = user_of(k, name), path = httpd_path(k->path_query);
+
+    path.len = num_min(path.len, DEBUG_PATH_BYTES);
+    log_debug("http.request", LOG_S("client", address_of(k, client)), LOG_SPAN("user", user),
+              LOG_S("method", methods[k->method]), LOG_SPAN("path", path),
+              LOG_I("status", k->status));
+}
+
 void request_log_reply(struct request *k, const struct api_reply *r)
 {
     const struct http_server_conf *conf = &k->worker->server->conf;
 
     k->status = r->status;
+    if (log_level() == LOG_DEBUG)
+        log_for_debugging(k);
     if (conf->audit_log == NULL || !(is_write(k->method) || r->changed))
         return;
     if (r->results != NULL)

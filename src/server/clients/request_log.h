@@ -1,5 +1,5 @@
-/* request_log: what the access log and the audit log say of a request. The query is left out: it
- * may have a value in it. */
+/* request_log: what the access log, the audit log and the level DEBUG say of a request. The query
+ * is left out: it may have a value in it. */
 #pragma once
 
 #include "server/clients/request.h"
