@@ -36,6 +36,8 @@ static int send_read(struct session *s, const struct opts *o, const char *key, s
         buf_printf(&r.query, "minIndex=%lld", (long long)opts_int(o, "min-index"));
     if (key_read_lists_names(s) && !opts_flag(o, "long") && !session_is_etcdctl(s))
         pair_bool(&r.query, "keys", true); /* etcd ignores it, and sends the values too */
+    if (strcmp(s->command, "get") == 0 && !opts_flag(o, "raw") && !session_is_etcdctl(s))
+        pair_number(&r.query, "limit", 1); /* the key may turn out to be a large directory */
     pair_bool(&r.query, "quorum",
               kind == READ_LATEST || opts_flag(o, "quorum") || opts_flag(o, "consistent"));
     if (opts_flag(o, "raw"))

@@ -70,7 +70,7 @@ static bool sync_members(struct waiting *w, struct fail *f)
  * jobs back. */
 static void explain_obstacle(struct waiting *w)
 {
-    const struct key_request request = {.method = "GET", .key = w->key};
+    struct key_request request = {.method = "GET", .key = w->key};
     struct event_reply e;
     struct fail f = {0};
 
@@ -78,6 +78,7 @@ static void explain_obstacle(struct waiting *w)
     session_start_clock(w->session);
     if (w->explained || !lease_is_other_key(&w->session->client, w->key))
         return;
+    pair_number(&request.query, "limit", 1); /* the key may be a large directory */
     if (key_request_send(w->session, &request, &e, NULL, &f) == 0) {
         w->explained = node_is_dir(e.node) || node_text(e.node, "expiration").len == 0;
         if (w->explained)
@@ -85,6 +86,7 @@ static void explain_obstacle(struct waiting *w)
                     w->key, node_is_dir(e.node) ? "a directory" : "an ordinary key without a ttl");
         event_reply_fini(&e);
     }
+    key_request_fini(&request);
     fail_fini(&f);
 }
 

@@ -183,6 +183,7 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
     struct event_reply e;
 
     *l = (struct lease){.client = &s->client};
+    pair_number(&request.query, "limit", 1); /* the key may be a large directory */
     pair_bool(&request.query, "quorum", true);
 
     int rc = key_request_send(s, &request, &e, NULL, f);

@@ -3,6 +3,7 @@
 """`ls` asks only for names, and prints a long list while it comes."""
 import contextlib
 import json
+import re
 import socket
 import subprocess
 import sys
@@ -29,6 +30,14 @@ def test_only_names_are_asked_for():
         assert '"value":"{' in server.ctl("-o", "json", "ls", "/d").stdout
 
 
+def test_get_does_not_fetch_a_directory():
+    with Member() as server:
+        lists_all(server, NAMES[:10])
+        said = server.ctl("--debug", "get", "/d", status=1).stderr
+        asked, = re.findall(r"/v2/keys\S+", said)
+        assert "/d: is a directory" in said and len(server.read(asked)["node"]["nodes"]) == 1, said
+
+
 def test_etcd_sends_values_too():
     needs("etcd")
     with Etcd() as server:
@@ -39,6 +48,8 @@ def test_the_first_release_is_listed():
     with Member(program=released_program("0.1a")) as old:
         old.program = Member.program  # for the client
         lists_all(old)
+        assert old.ctl("get", NAMES[0]).stdout == '{"key":"/no"}\n'
+        old.ctl("mkdir", "-p", "/d")
 
 
 def listing(*scripts, options=(), endpoints=1):
