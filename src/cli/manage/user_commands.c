@@ -5,6 +5,7 @@
 #include "cli/manage/own_role.h"
 #include "client/common/password.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 /* Says that the password is random, so that a fast hash is enough. Older servers ignore it. */
@@ -28,13 +29,45 @@ static void add_user(struct buf *body, const char *name, const char *password, b
     buf_char(body, ']');
 }
 
-/* Typing does not count towards --total-timeout. */
-static char *ask_new_password(struct session *s)
+/* Typing does not count towards --total-timeout. Returns NULL, with F set, if the input is too
+ * long. */
+static char *ask_new_password(struct session *s, struct fail *f)
 {
-    char *password = password_ask("New password: ");
+    char *password = password_ask("New password: ", &f->text);
 
     session_start_clock(s);
     return password;
+}
+
+/* KIND is "users" or "roles". Returns 0 and sets *OUT, unless OUT is NULL. Otherwise sets F, and
+ * returns -ENOENT if there is no such account. The server also responds with 404 for a user who has
+ * a removed role, so only the list can tell whether a user exists. */
+static int find_account(struct session *s, const char *kind, const char *name, json_t **out,
+                        struct fail *f)
+{
+    if (account_ask(s, "GET", kind, name, NULL, VALUE, out, f) == 0)
+        return 0;
+    if (s->client.last_status != 404)
+        return ERR_NET;
+    if (strcmp(kind, "users") != 0)
+        return -ENOENT;
+
+    json_t *list = NULL, *user, *found = NULL;
+    size_t i;
+
+    if (account_ask(s, "GET", kind, NULL, NULL, VALUE, &list, f) != 0)
+        return ERR_NET;
+    json_array_foreach(json_object_get(list, kind), i, user)
+    {
+        if (span_eq(node_text(user, "user"), span_of(name)))
+            found = user;
+    }
+    if (found == NULL)
+        buf_printf(&f->text, "auth: User %s does not exist.", name);
+    else if (out != NULL)
+        *out = json_incref(found);
+    json_decref(list);
+    return found != NULL ? 0 : -ENOENT;
 }
 
 /* quirk: for a user that is not there, etcdctl makes one and fails with an empty message, since the
@@ -52,11 +85,13 @@ enum exit_status user_password_run(struct session *s, const struct opts *o)
 
     /* A misspelt name must not make a user. */
     if ((generates || !session_is_etcdctl(s)) &&
-        account_ask(s, "GET", "users", o->args[0], NULL, VALUE, NULL, &f) != 0)
+        find_account(s, "users", o->args[0], NULL, &f) != 0)
         return account_end(ERR_NET, &f, "", "", "");
 
-    char *password = generates ? password_generate() : ask_new_password(s);
+    char *password = generates ? password_generate() : ask_new_password(s, &f);
 
+    if (password == NULL)
+        return account_end(ERR_USAGE, &f, "", "", "");
     add_user(&body, o->args[0], password, false);
     buf_char(&body, '}');
 
@@ -74,8 +109,14 @@ enum exit_status user_password_run(struct session *s, const struct opts *o)
 /* Returns an error if that user or role exists: it would get rights or a password by surprise. */
 static int check_new(struct session *s, const char *kind, const char *name, struct fail *f)
 {
-    if (account_ask(s, "GET", kind, name, NULL, VALUE, NULL, f) != 0)
-        return s->client.last_status == 404 ? 0 : ERR_NET;
+    int rc = find_account(s, kind, name, NULL, f);
+
+    if (rc == -ENOENT) {
+        fail_clear(f);
+        return 0;
+    }
+    if (rc != 0)
+        return rc;
     if (strcmp(kind, "users") == 0)
         buf_printf(&f->text,
                    "User %s already exists. To give it more rights, run: %s user grant --read DIR "
@@ -131,9 +172,9 @@ enum exit_status user_add_run(struct session *s, const struct opts *o)
     if (rc == 0 && role.len > 0)
         rc = check_new(s, "roles", name, &f);
     if (rc == 0 && given == NULL)
-        given = password = generates ? password_generate() : ask_new_password(s);
+        given = password = generates ? password_generate() : ask_new_password(s, &f);
     if (rc == 0)
-        rc = create_user(s, name, given, generates, &role, &f);
+        rc = given != NULL ? create_user(s, name, given, generates, &role, &f) : ERR_USAGE;
     if (rc == 0 && generates)
         fprintf(stderr, "User %s created. Its password is shown only once.\n", name);
     status = generates ? account_end(rc, &f, "", password, "")
@@ -171,7 +212,7 @@ static int grant_rights(struct session *s, const char *name, const struct opts *
     json_t *user = NULL, *role, *held = NULL;
     struct buf body = {0};
     size_t i;
-    int rc = account_ask(s, "GET", "users", name, NULL, VALUE, &user, f);
+    int rc = find_account(s, "users", name, &user, f);
 
     json_array_foreach(json_object_get(user, "roles"), i, role)
     {
@@ -184,8 +225,10 @@ static int grant_rights(struct session *s, const char *name, const struct opts *
         rc = check_new(s, "roles", name, f);
     if (rc == 0 && body.len > 0)
         rc = account_ask(s, "PUT", "roles", name, &body, CHANGED, NULL, f);
-    if (rc == 0 && held == NULL)
-        rc = change_roles(s, name, &name, 1, f);
+    /* 409: the role had been removed, but the user still holds its name. */
+    if (rc == 0 && held == NULL && change_roles(s, name, &name, 1, f) != 0 &&
+        s->client.last_status != 409)
+        rc = ERR_NET;
     json_decref(user);
     buf_fini(&body);
     return rc;

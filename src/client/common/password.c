@@ -1,10 +1,10 @@
 /* password: see password.h. */
+#include "client/common/password.h"
 #include "base/buf.h"
 #include "base/file.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/saved_text.h"
-#include "client/common/password.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -23,7 +23,7 @@ static bool read_line(struct buf *line, bool terminal)
 {
     char c;
 
-    for (;;) {
+    while (line->len <= PASSWORD_INPUT_BYTES) {
         ssize_t n = read(STDIN_FILENO, &c, 1);
 
         if (n < 0 && errno == EINTR)
@@ -34,6 +34,7 @@ static bool read_line(struct buf *line, bool terminal)
             return false;
         buf_char(line, c);
     }
+    return true;
 }
 
 /* No echo, and Ctrl-C as a byte that ends the line, so that we put the terminal right before we go.
@@ -47,7 +48,7 @@ static void silence(const struct termios *before)
     tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
 }
 
-char *password_ask(const char *prompt)
+char *password_ask(const char *prompt, struct buf *why)
 {
     struct termios before;
     struct buf line = {0};
@@ -66,6 +67,12 @@ char *password_ask(const char *prompt)
         _exit(STATUS_INTERRUPTED);
     fputs("\n", stdout);
     fflush(stdout);
+    if (line.len > PASSWORD_INPUT_BYTES) {
+        buf_printf(why, "the password on standard input is longer than %d bytes",
+                   PASSWORD_INPUT_BYTES);
+        buf_fini(&line);
+        return NULL;
+    }
     if (line.len > 0 && line.ptr[line.len - 1] == '\r')
         line.len--;
     buf_char(&line, '\0');
@@ -76,7 +83,7 @@ char *password_read(const char *path, struct buf *why)
 {
     struct buf text = {0};
     char *password = NULL;
-    int rc = file_read(path, PASSWORD_FILE_BYTES, &text);
+    int rc = file_read(path, PASSWORD_INPUT_BYTES, &text);
 
     if (rc == 0 && !saved_text_clean(&text))
         rc = -EILSEQ;

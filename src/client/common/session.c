@@ -142,7 +142,8 @@ static int read_credentials(struct session *s, struct buf *why)
         s->client.password = mem_strdup(colon + 1);
     } else {
         s->client.password_file = file[0] != '\0' ? file : NULL;
-        s->client.password = file[0] != '\0' ? password_read(file, why) : password_ask("Password: ");
+        s->client.password =
+            file[0] != '\0' ? password_read(file, why) : password_ask("Password: ", why);
     }
     return s->client.password != NULL ? 0 : ERR_USAGE;
 }

@@ -111,6 +111,16 @@ def test_a_new_password_is_generated(m):
     assert "bbo" not in as_root(m, "user", "list").stdout
 
 
+def test_a_user_outlives_a_removed_role(m):
+    as_root(m, "user", "add", "eve:old", "--read", "/old")
+    as_root(m, "role", "remove", "eve")
+    as_root(m, "user", "passwd", "--generate", "eve")
+    as_root(m, "user", "passwd", "eve", input="new\n")
+    assert "User eve already exists" in as_root(m, "user", "add", "--generate", "eve", status=1).stderr
+    as_root(m, "user", "grant", "--write", "/eve", "eve")
+    m.ctl("-u", "eve:new", "set", "/eve/k", "1")
+
+
 def test_a_missing_right_is_named_in_scripts_and_logs(m):
     assert "The password is right, but ann lacks the right to write /k." in m.ctl("-u", "ann:annpw", "set", "/k", "1", status=4).stderr
     assert "lacks" not in m.ctl("-u", "ann:wrong", "set", "/k", "1", status=4).stderr
