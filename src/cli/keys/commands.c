@@ -82,6 +82,13 @@ static const struct opt_def update_defs[] = {
 };
 static const struct opt_def incr_defs[] = {KEY_TTL};
 static const struct opt_def dir_defs[] = {DIR_TTL};
+static const struct opt_def mkdir_defs[] = {
+    DIR_TTL,
+    {.name = "parents",
+     .alias = "p",
+     .kind = OPT_BOOL,
+     .text = "succeed if the directory exists, and leave it as it is"},
+};
 
 #define READS_KEY .takes = 1, .surplus = SURPLUS_IGNORED, .prints_event = true
 #define CHANGES(...)                                                                               \
@@ -130,8 +137,8 @@ const struct ctl_command keys_commands[] = {
      .examples = {"txn <<<'{\"if\": [{\"key\": \"/lead\", \"exists\": false}],\n"
                   "      \"then\": [{\"action\": \"set\", \"key\": \"/lead\", \"value\": \"a\"},\n"
                   "               {\"action\": \"set\", \"key\": \"/term\", \"value\": \"1\"}]}'"}},
-    {"mkdir", "create a directory", "<key>", DEFS(dir_defs), CHANGES_KEY("create", .is_dir = true),
-     .examples = {"mkdir /jobs"}},
+    {"mkdir", "create a directory, and any that are missing above it", "<key>", DEFS(mkdir_defs),
+     CHANGES_KEY("create", .is_dir = true), .examples = {"mkdir -p /jobs"}},
     {"setdir", "create a directory, and replace a key of that name", "<key>",
      "If the directory exists, the command fails, unless --ttl gives it a new TTL.", DEFS(dir_defs),
      CHANGES_KEY("set", .is_dir = true), .examples = {"setdir /jobs"}},

@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "base/file.h"
 #include "base/num.h"
+#include "base/proto/limits.h"
 #include "base/proto/v2.h"
 #include "cli/keys/commands.h"
 #include "cli/keys/key_transaction.h"
@@ -9,6 +10,7 @@
 #include "client/common/key_request.h"
 #include "client/common/print.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,15 +22,20 @@ static bool does(const struct key_change *c, const char *action)
 }
 
 /* The value behind the key, or standard input to its end. */
-static enum exit_status read_value(const struct opts *o, struct buf *value)
+static enum exit_status read_value(const struct session *s, const struct opts *o, struct buf *value)
 {
     if (o->args_count > 1) {
         buf_printf(value, "%s", o->args[1]);
         return EXIT_FINE;
     }
 
-    int rc = file_read_fd(STDIN_FILENO, SIZE_MAX, value);
+    int rc = file_read_fd(STDIN_FILENO, LIMIT_FORM_BYTES, value);
 
+    if (rc == -EFBIG) { /* the server's error, so that scripts see the same at every size */
+        session_fail_text("210: Invalid POST form (http: POST too large) [0]", EXIT_SERVER);
+        advice_print(s, V2_INVALID_FORM);
+        return EXIT_SERVER;
+    }
     if (rc != 0)
         return session_fail_text(strerror(-rc), EXIT_ARGUMENTS);
 
@@ -88,6 +95,31 @@ static int change_key(struct session *s, const struct opts *o, const struct key_
     return rc;
 }
 
+/* For mkdir -p, after the server has refused to create KEY with the error F. If KEY is a directory,
+ * fills OUT and returns 0. If it is a value, F stays. If it cannot be read, F says why. */
+static int accept_directory(struct session *s, const char *key, struct event_reply *out,
+                            struct fail *f)
+{
+    struct key_request r = {.method = "GET", .key = key};
+    struct fail unread = {0};
+
+    buf_lit(&r.query, "depth=0&keys&quorum=true");
+
+    int rc = key_request_send(s, &r, out, NULL, &unread);
+
+    key_request_fini(&r);
+    if (rc != 0) {
+        fail_fini(f);
+        *f = unread;
+        return rc;
+    }
+    fail_fini(&unread);
+    if (node_is_dir(out->node))
+        return 0;
+    event_reply_fini(out);
+    return ERR_NET;
+}
+
 static enum exit_status send_change(struct session *s, const struct opts *o,
                                     const struct key_change *c, const char *key, struct span value,
                                     struct event_reply *out)
@@ -98,6 +130,8 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
                             : change_key(s, o, c, key, value, out, &f);
     enum exit_status status = EXIT_FINE;
 
+    if (opts_flag(o, "parents") && (f.code == V2_NODE_EXIST || f.code == V2_ROOT_READ_ONLY))
+        rc = accept_directory(s, key, out, &f);
     if (f.code == V2_NOT_FILE && does(c, "set") && c->is_dir && opts_int(o, "ttl") > 0 &&
         !session_is_etcdctl(s))
         status = send_change(s, o, &(struct key_change){"update", .is_dir = true}, key, value, out);
@@ -138,7 +172,7 @@ static void warn_of_value(const struct session *s, const struct opts *o)
         opts_int(o, "ttl") > 0)
         fprintf(stderr,
                 "Warning: the value is the word \"--refresh\". Put the option before the key "
-                "to renew the ttl, or `--` before the value.\n");
+                "to renew the TTL, or `--` before the value.\n");
 }
 
 static const struct key_change *change_of_command(const struct session *s)
@@ -171,7 +205,7 @@ enum exit_status key_change_run(struct session *s, const struct opts *o)
     enum exit_status status = key_begin(s, o, &key);
 
     if (status == EXIT_FINE && c->has_value && !refreshes)
-        status = read_value(o, &value);
+        status = read_value(s, o, &value);
     if (status == EXIT_FINE)
         status = send_change(s, o, c, key, buf_as_span(&value), &e);
     buf_fini(&value);

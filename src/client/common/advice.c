@@ -14,7 +14,7 @@ static const struct {
     {V2_NOT_FILE, "rm", "This is a directory. `copse rm -r` removes it with all its keys."},
     {V2_NOT_FILE, "set mk update incr",
      "This is a directory, which has no value. Name a key in it."},
-    {V2_NOT_FILE, "setdir", "The directory exists. `copse updatedir` changes or removes its ttl."},
+    {V2_NOT_FILE, "setdir", "The directory exists. `copse updatedir` changes or removes its TTL."},
     {V2_NOT_DIR, "set mk incr mkdir setdir",
      "A key with a value cannot hold other keys. Choose another path, or `copse rm` that key."},
     {V2_NODE_EXIST, "mk", "`copse set` replaces the value of a key that exists."},
@@ -22,6 +22,8 @@ static const struct {
      "Name a key below /. An empty key also means /."},
     {V2_DIR_NOT_EMPTY, "rm rmdir",
      "`copse rm -r` removes a directory with all its keys, also those that begin with _."},
+    {V2_INVALID_FORM, "set mk update",
+     "A value must be smaller than 10 MiB. Compress it, or split it into several keys."},
     {V2_EVENT_INDEX_CLEARED, "watch exec-watch",
      "Read the keys again, and give --after-index the index at the end of this error."},
 };

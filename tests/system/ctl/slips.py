@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # suites: quick address
-"""Commands that are valid but rarely meant get one line of warning, and correct ones get none. Also ls -l and update --refresh."""
+"""Commands that are valid but rarely meant get one line of warning, and correct ones get none. Also ls -l, update --refresh,
+mkdir -p, and input that is too long."""
 import json
 import os
 import re
 import subprocess
 import sys
+import tempfile
 import threading
 
 from lib.background import Background
@@ -128,6 +130,35 @@ def test_refresh_after_the_key_is_a_value(m):
         assert (done.stdout, done.stderr) == ("--refresh\n", ""), done
     check_warning(m.ctl("update", "/word", "--refresh", "--ttl", "600"), "before the key")
     assert m.get("/word") == "--refresh"
+
+
+def test_mkdir_p_leaves_a_directory_as_it_is(m):
+    m.ctl("mkdir", "-p", "--ttl", "6000", "/p/dir")
+    index = m.put("/p/dir/k", "v")
+    for env in environment(), environment(COPSE_FENCE="/p/dir/k@%d" % index):
+        for words in "-p /p/dir", "--parents --ttl 5 /p/dir/", "/ -p":
+            done = m.ctl("mkdir", *words.split(), env=env)
+            assert done.stdout + done.stderr == "", done
+        for words, code in ("/p/dir", 105), ("-p /p/dir/k", 105), ("-p /p/dir/k/sub", 104):
+            assert "Error:  %d: " % code in m.ctl("mkdir", *words.split(), env=env, status=4).stderr
+    assert m.index() == index and m.node("/p/dir")["ttl"] > 5
+
+
+def test_input_has_a_limit(m):
+    largest = "x" * ((10 << 20) - len("value="))
+    assert m.ctl("set", "/large", input=largest).stdout == largest + "\n"
+    refusal = m.ctl("set", "/large", input=largest + "x", status=4).stderr
+    assert "Error:  210: " in refusal and "10 MiB" in refusal, refusal
+    m.ctl("rm", "/large")
+    m.ctl("user", "add", "--generate", "ann")
+    m.ctl("-u", "ann", "ls", input="x" * 4096 + "\n")
+    too_long = "the password on standard input is longer than 4096 bytes\n"
+    assert m.ctl("-u", "ann", "ls", input="x" * 4097 + "\n", status=1).stderr == too_long
+    for words, status, error in ("set /large", 4, refusal), ("user add bob", 1, too_long), ("user passwd ann", 1, too_long):
+        with tempfile.TemporaryFile(buffering=0) as zeros:
+            zeros.truncate(32 << 20)
+            done = subprocess.run(m.ctl_words(*words.split()), stdin=zeros, capture_output=True, text=True, env=environment(), check=False)
+            assert (done.returncode, done.stderr) == (status, error) and zeros.tell() < 11 << 20, done
 
 
 if __name__ == "__main__":
