@@ -54,7 +54,8 @@ def case_of(row, options, results):
         sys.stdout.write("".join("not met: %s: %s: %.600s\n" % (row, cell, failure) for cell, failure in cells.items() if failure))
         if unexpected or not cells:
             sys.stdout.write(logs)
-            raise AssertionError(", ".join(unexpected) or "the row has not come to its end")
+        assert cells, "the row has not come to its end"
+        assert not unexpected, ", ".join(unexpected)
     case.__name__ = row
     return case
 

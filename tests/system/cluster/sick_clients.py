@@ -24,7 +24,6 @@ SETTLED_S = 30  # new requests must succeed from here on
 OBSERVED_S = 42  # no more requests are begun
 CAUGHT_UP_S = 60  # running watches have shown a new value
 
-PAUSE_S = 3  # between the requests of a client
 OLD_S = 15  # a value is old if it was replaced so long ago
 GIVE_UP_S = 10  # for the clients that would wait for a minute or for ever
 PATRONI = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}  # its defaults
@@ -71,10 +70,12 @@ class Clients:
         self.add_curl("proxy", site.proxy())
         self.add_curl("haproxy", site.haproxy())
         self.add_python_etcd()
-        self.add_watches(copse)
+        self.add_watch("watch", [*copse, "watch", "--forever", "/clock"], Background.text)
         self.add_lease("lock", [*copse, "lock", "/lock", "--", "sleep", "1000"])
         self.add_lease("register", [*copse, "register", "/register", "up"])
-        if not site.is_etcd:
+        if not site.is_etcd:  # these commands need copse's own routes
+            file = site.top / "pulled"
+            self.add_watch("pull", [*copse, "pull", "--watch", "/clock", file], lambda _: file.read_text() if file.exists() else "")
             self.add_status(copse, way.cause)
         # It matters whether the member already knows that it is sick when Patroni comes.
         proxies = {delay_s: site.proxy() for delay_s in (1, 9)}
@@ -107,7 +108,7 @@ class Clients:
             counts, failure = self.age_s() >= SETTLED_S, failure_of(request)
             if counts:
                 results.append(failure)
-            self.is_over.wait(PAUSE_S)
+            self.is_over.wait(1 if counts else 4)  # some clients choose their member by chance, so they need many requests
 
         def check():
             failures = list(filter(None, results or [failure_of(request)]))
@@ -158,23 +159,31 @@ class Clients:
         reader, writer = (etcd.Client(addresses, allow_reconnect=True, read_timeout=GIVE_UP_S) for _ in range(2))
         self.add_reader_and_writer("python-etcd", lambda key: reader.read(key).value, lambda key, value: writer.write(key, value, append=True))
 
-    def add_watches(self, copse):
-        file = self.site.top / "pulled"
-        watch = self.site.enter_context(Background([*copse, "watch", "--forever", "/clock"]))
-        self.site.enter_context(Background([*copse, "pull", "--watch", "/clock", file]))
-        wait_for(lambda: watch.text() and file.exists(), "the watches do not begin")
+    def start_at_sick_member(self, words, request):
+        """A command that keeps running draws its member, so it is restarted until the REQUEST, a pattern, goes to the sick one."""
+        while True:
+            with contextlib.ExitStack() as stack:
+                command = stack.enter_context(Background([words[0], "--debug", *words[1:]]))
+                if self.site.sick.url in wait_for(lambda: re.search("curl .*(%s).*\n" % request, command.text()), "no " + request)[0]:
+                    self.site.push(stack.pop_all())
+                    return command
 
-        def check(text):
-            wait_for(lambda: any(float(value) > self.fault_at + SETTLED_S for value in re.findall(r"^[\d.]+$", text(), re.M)),
-                     "it shows no new value", CAUGHT_UP_S - self.age_s())
-        self.cells.update(watch=lambda: check(watch.text), pull=lambda: check(file.read_text))
+    def add_watch(self, name, words, text_of):
+        """text_of(PROCESS) returns what it has delivered."""
+        watch = self.start_at_sick_member(words, "clock")
+
+        def newest():
+            return max(map(float, re.findall(r"^[\d.]+$", text_of(watch), re.M)), default=0)
+        wait_for(newest, name + " does not begin")
+        self.cells[name] = lambda: wait_for(lambda: newest() > self.fault_at + SETTLED_S, "a new value", CAUGHT_UP_S - self.age_s())
 
     def add_lease(self, name, words):
-        holder = self.site.enter_context(Background(words))
+        holder = self.start_at_sick_member(words, "PUT")
         created = wait_for(lambda: self.committed("/" + name), name + " makes no key")["createdIndex"]
 
         def check():
-            assert holder.poll() is None and self.committed("/" + name).get("createdIndex") == created, "it lost its key: " + holder.text()
+            assert holder.poll() is None and self.committed("/" + name).get("createdIndex") == created, \
+                "it has lost its key: " + holder.text()[-300:]
         self.cells[name] = check
 
     def add_status(self, copse, cause):

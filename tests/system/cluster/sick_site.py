@@ -117,6 +117,16 @@ def slow_syncs(site, delay_s):
 
 
 @contextlib.contextmanager
+def hung_disk(site):
+    """A member goes on applying writes until too many of them wait for its disk."""
+    with slow_syncs(site, 1000):
+        for _ in range(1500):
+            if not site.write_ballast(1):
+                break
+        yield
+
+
+@contextlib.contextmanager
 def wal_gone(site):
     wal = pathlib.Path(site.sick.data, "member/wal")
     moved = wal.rename(site.sick.data + ".wal")
@@ -201,7 +211,7 @@ WAYS = {
     "disk_full": Way(lambda site: full_disk(site, 0), "disk"),
     "disk_long_full": Way(lambda site: full_disk(site, 36), "disk"),  # a member queues 32 MiB for its disk
     "disk_slow": Way(lambda site: slow_syncs(site, 4), "disk|sync"),
-    "disk_hung": Way(lambda site: slow_syncs(site, 1000), "disk"),
+    "disk_hung": Way(hung_disk, "disk"),
     "wal_gone": Way(wal_gone, "files of its log|WAL"),
     "excluded": Way(excluded, "data|excluded", fork_history, is_final=True),
     "cut_off": Way(bad_link, NETWORK),
