@@ -66,6 +66,17 @@ void endpoints_put_last(struct endpoints *s, const struct endpoint *e)
     s->first = (unsigned)(e - s->all + 1) % s->n;
 }
 
+struct endpoint *endpoints_first(struct endpoints *s, uint64_t now_s)
+{
+    return endpoints_next(s, &(struct endpoints_walk){0}, now_s);
+}
+
+void endpoints_pass_over(struct endpoints *s, const struct endpoint *e, uint64_t now_s)
+{
+    if (endpoints_first(s, now_s) == e)
+        endpoints_put_last(s, e);
+}
+
 void endpoints_json(struct endpoints *s, uint64_t now_s, struct buf *out)
 {
     struct endpoints_walk walk = {0};

@@ -182,10 +182,21 @@ enum httpd_next exchange_on_room(struct httpd_conn *c, struct httpd_bytes *piece
 
 /* ---- the end ---- */
 
+/* A client that has given up will retry, perhaps before the member knows that it is sick. */
+static void pass_over_silent_member(const struct exchange *x)
+{
+    uint64_t now_s = x->conn.worker->now_s;
+
+    if (x->call.easy != NULL && x->answer.stage == ANSWER_AWAITED &&
+        now_s - x->called_s >= PROBE_AFTER_S)
+        endpoints_pass_over(x->endpoints, x->endpoint, now_s);
+}
+
 void exchange_on_done(struct httpd_conn *c)
 {
     struct exchange *x = of(c);
 
+    pass_over_silent_member(x);
     call_fini(&x->call);
     c->worker->awaited -= x->endpoints != NULL;
     endpoints_unref(x->endpoints);
@@ -218,6 +229,7 @@ static void leave(struct exchange *x)
 void exchange_on_hangup(struct httpd_conn *c)
 {
     of(c)->hung_up_s = c->worker->now_s;
+    pass_over_silent_member(of(c));
 }
 
 /* A client that sends no more may still read, but has probably left. */

@@ -2,11 +2,17 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/proto/response_head.h"
+
+#include <errno.h>
+#include <sys/epoll.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
 
 #define TIMEOUT_MS 5000L
 #define INTERVAL_S 5
 
-void probe_stop(struct probe *probe)
+static void end_call(struct probe *probe)
 {
     call_fini(&probe->call);
     endpoints_unref(probe->endpoints);
@@ -18,16 +24,21 @@ void probe_stop(struct probe *probe)
 static void on_call_end(struct call *call)
 {
     struct probe *probe = CP_CONTAINER_OF(call, struct probe, call);
+    uint64_t now_s = clock_mono_ms() / 1000;
+    bool has_failed = call_status(call) == 0 && !call->deserves_repeat;
+    bool is_sick = span_eq(response_head_find(&call->head, "X-Copse-Quorum"), SPAN("false"));
 
-    if (call_status(call) == 0 && !call->deserves_repeat)
-        probe->endpoint->back_s = clock_mono_ms() / 1000 + ENDPOINT_LEFT_OUT_S;
+    if (has_failed && !probe->is_routine)
+        probe->endpoint->back_s = now_s + ENDPOINT_LEFT_OUT_S;
+    else if (has_failed || is_sick)
+        endpoints_pass_over(probe->endpoints, probe->endpoint, now_s);
     if (call->result == CURLE_OPERATION_TIMEDOUT && !call->deserves_repeat) {
         log_seldom(LOG_WARN, "proxy.member_frozen", LOG_S("url", probe->endpoint->url),
                    LOG_S("do", "check that member: copse status"));
         probe->endpoint->freezes++;
         endpoints_put_last(probe->endpoints, probe->endpoint);
     }
-    probe_stop(probe);
+    end_call(probe);
 }
 
 void probe_start(struct probe *probe, struct endpoints *endpoints, struct endpoint *endpoint)
@@ -37,6 +48,7 @@ void probe_start(struct probe *probe, struct endpoints *endpoints, struct endpoi
     endpoint->probe_due_s = clock_mono_ms() / 1000 + INTERVAL_S;
     probe->endpoints = endpoints_ref(endpoints);
     probe->endpoint = endpoint;
+    probe->is_routine = false;
     call_init(&probe->call, probe->trust, endpoint->url, "/version", 0);
     curl_easy_setopt(probe->call.easy, CURLOPT_TIMEOUT_MS, TIMEOUT_MS);
     calls_begin(probe->calls, &probe->call, TIMEOUT_MS, on_call_end);
@@ -46,4 +58,36 @@ void probe_start_if_due(struct probe *probe, struct endpoints *endpoints, struct
 {
     if (endpoints->n > 1 && clock_mono_ms() / 1000 >= endpoint->probe_due_s)
         probe_start(probe, endpoints, endpoint);
+}
+
+static void on_timer(struct httpd_event *event, uint32_t events CP_UNUSED)
+{
+    struct probe *probe = CP_CONTAINER_OF(event, struct probe, timer);
+    struct endpoints *endpoints = member_list_endpoints(probe->members);
+    struct endpoint *first = endpoints_first(endpoints, clock_mono_ms() / 1000);
+    uint64_t times;
+
+    if (read(probe->timer_fd, &times, sizeof(times)) <= 0 || first == NULL ||
+        probe->endpoints != NULL)
+        return;
+    probe_start_if_due(probe, endpoints, first);
+    probe->is_routine = true;
+}
+
+int probe_attach(struct probe *probe, struct httpd_worker *worker)
+{
+    const struct itimerspec each = {.it_value.tv_sec = INTERVAL_S, .it_interval.tv_sec = 1};
+
+    probe->timer.ready = on_timer;
+    probe->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    if (probe->timer_fd < 0 || timerfd_settime(probe->timer_fd, 0, &each, NULL) != 0)
+        return -errno;
+    return httpd_watch_own(worker, probe->timer_fd, &probe->timer, EPOLLIN);
+}
+
+void probe_fini(struct probe *probe)
+{
+    end_call(probe);
+    if (probe->timer_fd >= 0)
+        close(probe->timer_fd);
 }

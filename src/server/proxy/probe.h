@@ -6,25 +6,34 @@
  * A request whose connection breaks also starts a probe, because the request may be at fault. The
  * member is left out only if the probe fails too.
  *
+ * A sick member may serve old values, and holds other requests before it refuses them. But it tells
+ * a probe that it is sick, and is then asked last. So that no request has to find that out, the
+ * first endpoint also gets a routine probe every few seconds, which leaves no member out.
+ *
  * One member is asked at a time. Only the worker's thread may use this. */
 #pragma once
 
 #include "server/proxy/calls.h"
-#include "server/proxy/endpoints.h"
+#include "server/proxy/member_list.h"
 
 struct probe {
     struct calls *calls;
     const struct peer_trust *trust;
+    struct member_list *members;
+    int timer_fd; /* -1 at first */
     /* private */
+    struct httpd_event timer;
+    bool is_routine;
     struct call call;
     struct endpoints *endpoints; /* a reference; NULL while no member is asked */
     struct endpoint *endpoint;
 };
 
+/* Begins the routine probes. Returns 0 or -errno. */
+int probe_attach(struct probe *probe, struct httpd_worker *worker) CP_MUST_CHECK;
 /* Asks `endpoint`, which is one of `endpoints`, unless a probe is under way. */
 void probe_start(struct probe *probe, struct endpoints *endpoints, struct endpoint *endpoint);
 /* The same, unless it was asked recently or is the only one. */
 void probe_start_if_due(struct probe *probe, struct endpoints *endpoints,
                         struct endpoint *endpoint);
-/* Ends the call, if one is under way. */
-void probe_stop(struct probe *probe);
+void probe_fini(struct probe *probe);

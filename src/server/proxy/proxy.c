@@ -37,6 +37,8 @@ static void on_mail(struct httpd_worker *w, struct mail *first CP_UNUSED)
     int rc = calls_attach(p->calls, w);
 
     if (rc == 0)
+        rc = probe_attach(&p->probe, w);
+    if (rc == 0)
         rc = member_list_start(p->members, w);
     if (rc != 0) {
         log_error("proxy.start", LOG_S("error", err_text(rc)));
@@ -131,9 +133,10 @@ static int prepare(struct proxy *p, struct err *e)
     int rc = calls_new(&p->calls, &p->own, e);
 
     members.calls = p->calls;
-    p->probe = (struct probe){.calls = p->calls, .trust = &p->conf.to_clients};
     if (rc == 0)
         rc = member_list_new(&p->members, &members, conf->peer_urls, conf->n_peer_urls, e);
+    p->probe = (struct probe){
+        .calls = p->calls, .trust = &p->conf.to_clients, .members = p->members, .timer_fd = -1};
     return rc == 0 ? httpd_new(&p->httpd, &httpd, e) : rc;
 }
 
@@ -141,7 +144,7 @@ static void proxy_free(struct proxy *p)
 {
     httpd_free(p->httpd);
     member_list_free(p->members);
-    probe_stop(&p->probe);
+    probe_fini(&p->probe);
     calls_free(p->calls);
     sem_destroy(&p->asked);
     mem_free(p);
