@@ -288,7 +288,7 @@ void client_name_refused_user(const struct client *c, const struct http_reply *r
 static int take_response(struct client *c, const struct http_reply *reply, struct fail *f)
 {
     c->last_status = reply->status;
-    c->lacks_quorum = reply->lacks_quorum;
+    c->condition = reply->condition;
     c->seeks_live = false;
     buf_clear(&c->lacks);
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
@@ -362,8 +362,9 @@ void client_find_live(struct client *c)
     uint64_t pause_ms = 0;
 
     /* After a failure the write is still sent: a gateway may refuse only this read. */
-    if (c->seeks_live && c->endpoints.count > 1)
-        (void)ask_in_turn(c, &list, &reply, &pause_ms, &f);
+    if (c->seeks_live && c->endpoints.count > 1 &&
+        ask_in_turn(c, &list, &reply, &pause_ms, &f) == 0 && c->condition == HTTP_SICK)
+        c->pinned = client_choose(c, &c->endpoints, c->pinned);
     c->seeks_live = false;
     http_reply_fini(&reply);
     fail_fini(&f);

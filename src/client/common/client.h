@@ -18,7 +18,7 @@ struct client {
     struct followed_cluster cluster; /* the first one that has answered */
     bool has_warned_of_cluster;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
-    bool lacks_quorum; /* as the last response says */
+    enum http_condition condition; /* as the last response says */
     bool wants_https;  /* all given endpoints are https */
     bool spreads;      /* it watches or holds a lease, so client_sync chooses a member by chance */
     bool seeks_live;   /* client_find_live has yet to choose an endpoint */
@@ -74,8 +74,9 @@ bool client_reload_password(struct client *c);
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f) CP_MUST_CHECK;
 
-/* If `seeks_live` is set, pins an endpoint that answers a read. A write cannot look for one itself,
- * because it is not repeated after an error of a gateway. client_do does this before a write. */
+/* If `seeks_live` is set, pins an endpoint that answers a read, and is not sick. A write cannot
+ * look for one itself, because it is not repeated after an error. client_do does this before a
+ * write. */
 void client_find_live(struct client *c);
 
 /* If the response refuses the password, names the user in `f->lack`. client_do does this itself. */
@@ -103,8 +104,8 @@ void client_begin(const struct client *c, const struct endpoint *to, const struc
 void client_show_endpoints(const struct client *c);
 
 /* Asks all endpoints of LIST, which is not empty, for a second at most. Returns the position of the
- * best one, or `list->count` if none answers. One with a quorum is best. Among equals, a client
- * that spreads takes the first in LIST, and any other client the fastest. KNOWN is the position of
+ * best one, or `list->count` if none answers. That is the first in LIST that is not sick. A client
+ * that does not spread takes the fastest of those that say they are sound. KNOWN is the position of
  * the endpoint that has sent the last response and is not asked again, or `list->count`. */
 size_t client_choose(const struct client *c, const struct endpoints *list, size_t known);
 

@@ -11,8 +11,11 @@
 #define CHOICE_NS ((uint64_t)NS_PER_S)
 #define ASKED_MAX 64 /* more endpoints than these count as silent */
 
-/* From worst to best. An endpoint that has yet to answer may still have a quorum. */
-enum rank { RANK_SILENT, RANK_NO_QUORUM, RANK_PENDING, RANK_QUORUM };
+/* From worst to best. An endpoint that has yet to answer may still be sound. */
+enum rank { RANK_SILENT, RANK_SICK, RANK_PENDING, RANK_UNTOLD, RANK_SOUND };
+
+static const enum rank rank_of_condition[] = {
+    [HTTP_UNTOLD] = RANK_UNTOLD, [HTTP_SOUND] = RANK_SOUND, [HTTP_SICK] = RANK_SICK};
 
 static enum rank rank_of(const struct client *c, const struct http_exchange *x)
 {
@@ -22,18 +25,19 @@ static enum rank rank_of(const struct client *c, const struct http_exchange *x)
 
     if (x->rc != 0 || x->reply.status != 200 || is_foreign)
         return RANK_SILENT;
-    return x->reply.lacks_quorum ? RANK_NO_QUORUM : RANK_QUORUM;
+    return rank_of_condition[x->reply.condition];
 }
 
 /* A client that spreads lets no endpoint overtake a pending one, or else a whole fleet would choose
- * the nearest member. */
+ * the nearest member. Nor may one that tells nothing, because the nearest may be cut off. */
 static size_t find_best(const struct client *c, const enum rank *ranks, size_t count)
 {
-    enum rank enough = c->spreads ? RANK_PENDING : RANK_QUORUM;
     size_t best = 0;
 
-    for (size_t i = 1; i < count && ranks[best] < enough; i++) {
-        if (ranks[i] > ranks[best])
+    for (size_t i = 1; i < count; i++) {
+        bool overtakes = ranks[i] == RANK_SOUND && !c->spreads;
+
+        if (ranks[i] > ranks[best] && (ranks[best] < RANK_PENDING || overtakes))
             best = i;
     }
     return best;
@@ -58,7 +62,7 @@ size_t client_choose(const struct client *c, const struct endpoints *list, size_
         bool is_usable = endpoints_is_https(to->root) || strncasecmp(to->root, "http:", 5) == 0;
 
         if (i == known) {
-            ranks[i] = c->lacks_quorum ? RANK_NO_QUORUM : RANK_QUORUM;
+            ranks[i] = rank_of_condition[c->condition];
         } else if (is_usable && (x = http_many_idle(many)) != NULL) {
             ranks[i] = RANK_PENDING;
             x->user = &ranks[i];

@@ -28,7 +28,8 @@ static int add_client_urls(json_t *members, bool only_https, struct endpoints *f
     return rc;
 }
 
-static int list_client_urls(struct client *c, struct endpoints *found, struct fail *f)
+static int list_client_urls(struct client *c, struct endpoints *found, size_t *n_members,
+                            struct fail *f)
 {
     json_t *members = NULL;
     int rc = members_list(c, &members, f);
@@ -37,6 +38,7 @@ static int list_client_urls(struct client *c, struct endpoints *found, struct fa
         rc = add_client_urls(members, true, found, f);
     if (rc == 0 && found->count == 0)
         rc = add_client_urls(members, false, found, f);
+    *n_members = json_array_size(members);
     json_decref(members);
     return rc;
 }
@@ -55,8 +57,10 @@ static void warn_of_http(const struct client *c, const struct endpoint *chosen)
 }
 
 /* An address that no member advertises is left if possible, although it has answered: it may be a
- * proxy that is read-only, limits bodies, or hides the client's certificate. */
-static int move_to_members(struct client *c, const struct endpoints *advertised, struct fail *f)
+ * proxy that is read-only, limits bodies, or hides the client's certificate. A member that does not
+ * tell its condition may be cut off, so it gets only its share of the commands. */
+static int move_to_members(struct client *c, const struct endpoints *advertised, size_t n_members,
+                           struct fail *f)
 {
     struct endpoints all = {0};
     int rc = endpoints_add_missing(&all, advertised, &f->text);
@@ -66,8 +70,9 @@ static int move_to_members(struct client *c, const struct endpoints *advertised,
 
     bool is_news = !endpoints_equal(&c->endpoints, &all);
     size_t at = endpoints_find(advertised, &c->endpoints.items[c->pinned]);
+    bool draws = c->spreads || (c->condition == HTTP_UNTOLD && n_members > 1);
 
-    if (at == advertised->count || c->lacks_quorum || (c->spreads && is_news))
+    if (at == advertised->count || c->condition == HTTP_SICK || (draws && is_news))
         at = client_choose(c, advertised, at);
     if (rc == 0 && at < advertised->count) {
         if (is_news) {
@@ -86,8 +91,9 @@ static int move_to_members(struct client *c, const struct endpoints *advertised,
 int client_sync(struct client *c, struct fail *f)
 {
     struct endpoints found = {0};
+    size_t n_members;
     bool had_cluster = c->cluster.id != 0;
-    int rc = list_client_urls(c, &found, f);
+    int rc = list_client_urls(c, &found, &n_members, f);
 
     c->synced_ns = clock_mono_ns(&clock_system);
     /* A member that has just started may know none yet. Its cluster id does not bind us. */
@@ -95,7 +101,7 @@ int client_sync(struct client *c, struct fail *f)
         if (!had_cluster)
             c->cluster.id = 0;
         client_turn(c);
-        rc = list_client_urls(c, &found, f);
+        rc = list_client_urls(c, &found, &n_members, f);
     }
     if (rc == 0 && found.count == 0) {
         buf_lit(&f->text, "client: no endpoints available");
@@ -104,7 +110,7 @@ int client_sync(struct client *c, struct fail *f)
     }
     endpoints_shuffle(&found);
     if (rc == 0)
-        rc = move_to_members(c, &found, f);
+        rc = move_to_members(c, &found, n_members, f);
     endpoints_fini(&found);
     return rc;
 }

@@ -40,6 +40,9 @@ struct http_call {
     bool idles;           /* pauses within the response are usual, so they are checked less often */
 };
 
+/* What X-Copse-Quorum says. etcd tells nothing, nor does a sound member before 1.6.0. */
+enum http_condition { HTTP_UNTOLD, HTTP_SOUND, HTTP_SICK };
+
 struct http_reply {
     int status;
     /* Of a call for LINES, if they are to come. It has a connection of its own, so other calls can
@@ -50,7 +53,7 @@ struct http_reply {
     struct buf cluster_id, etcd_index; /* X-Etcd-…; empty when absent */
     struct buf etag;
     struct buf at, pulse, lacks; /* X-Copse-… */
-    bool lacks_quorum;           /* X-Copse-Quorum: false */
+    enum http_condition condition;
     struct buf location, retry_after;
     struct buf warning; /* the header, as it came */
 };

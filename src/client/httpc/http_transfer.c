@@ -46,7 +46,12 @@ static void take_head(struct http_transfer *t)
     t->headers_done = true;
     t->has_lines =
         r->status == 200 && ((t->lines && is_ndjson) || (t->http->in_pieces && is_chunked));
-    r->lacks_quorum = span_eq(response_head_find(&t->head, "X-Copse-Quorum"), SPAN("false"));
+
+    struct span quorum = response_head_find(&t->head, "X-Copse-Quorum");
+
+    r->condition = HTTP_UNTOLD;
+    if (quorum.len > 0)
+        r->condition = span_eq(quorum, SPAN("false")) ? HTTP_SICK : HTTP_SOUND;
     buf_span(&r->pulse, response_head_find(&t->head, "X-Copse-Pulse"));
     buf_span(&r->lacks, response_head_find(&t->head, "X-Copse-Lacks"));
     buf_span(&r->at, response_head_find(&t->head, "X-Copse-At"));
