@@ -5,7 +5,8 @@
 #include "client/common/reply.h"
 #include "client/httpc/http_many.h"
 
-#define PATIENCE_NS (3 * (int64_t)NS_PER_S / 2)
+#define ADVERTISED_MAX 64 /* further URLs are not asked */
+#define PATIENCE_NS    (3 * (int64_t)NS_PER_S / 2)
 /* The client tries it by default, but the port may well belong to another service. */
 #define LEGACY_ENDPOINT "http://127.0.0.1:4001"
 
@@ -15,6 +16,7 @@ struct response {
     struct buf cluster_id;
     json_t *status; /* or NULL */
     size_t allies;  /* responses that name the same cluster and members, with this one */
+    const json_t *leader_status; /* of the leader among those, if it has responded */
 };
 
 /* Adds the reason to `f` if the response has no status. */
@@ -44,10 +46,10 @@ static void take_response(struct http_exchange *x, struct fail *f)
         f->connection = false;
 }
 
-static void ask_all(const struct session *s, struct response *responses, struct fail *f)
+static void ask_all(const struct session *s, const struct client *c, struct response *responses,
+                    struct fail *f)
 {
     const struct client_request request = {.method = "GET", .path = SPAN("/v2/status")};
-    const struct client *c = &s->client;
     struct http_many *calls = http_many_new_servers(c->http, (unsigned)c->endpoints.count);
     int64_t patience_ns = opts_get(s->global, "timeout")->set ? c->header_timeout_ns : PATIENCE_NS;
 
@@ -103,15 +105,46 @@ static bool are_allies(const struct response *a, const struct response *b)
     return json_array_size(ours) == json_array_size(theirs) && have_same_cluster_id(a, b);
 }
 
-/* A member that joins, or was removed, is not in its own list. */
-static bool lists_itself(const struct response *r)
+static bool is_leader(const struct response *r)
+{
+    return span_eq(node_text(r->status, "self"), node_text(r->status, "leader"));
+}
+
+/* Returns NULL if the status has no such member. */
+static const json_t *find_member(const json_t *status, struct span id)
+{
+    const json_t *members = json_object_get(status, "members");
+
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (span_eq(node_text(json_array_get(members, i), "id"), id))
+            return json_array_get(members, i);
+    return NULL;
+}
+
+static bool is_unreachable(const json_t *member)
+{
+    return span_eq(node_text(member, "state"), SPAN("unreachable"));
+}
+
+/* Returns a member that `r` calls unreachable although the leader hears it, or NULL. */
+static const json_t *find_wrongly_blamed(const struct response *r)
 {
     const json_t *members = json_object_get(r->status, "members");
 
-    for (size_t i = 0; i < json_array_size(members); i++)
-        if (span_eq(node_text(json_array_get(members, i), "id"), node_text(r->status, "self")))
-            return true;
-    return false;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        const json_t *heard = find_member(r->leader_status, node_text(member, "id"));
+
+        if (is_unreachable(member) && heard != NULL && !is_unreachable(heard))
+            return member;
+    }
+    return NULL;
+}
+
+/* A member that joins, or was removed, is not in its own list. */
+static bool lists_itself(const struct response *r)
+{
+    return find_member(r->status, node_text(r->status, "self")) != NULL;
 }
 
 /* The cluster is the one that most endpoints name, or else the larger one. In it, a member that is
@@ -123,10 +156,12 @@ static bool knows_more(const struct response *a, const struct response *b)
         {a->allies, b->allies},
         {node_number(a->status, "total"), node_number(b->status, "total")},
         {node_text(a->status, "leader").len > 0, node_text(b->status, "leader").len > 0},
+        {find_wrongly_blamed(a) == NULL, find_wrongly_blamed(b) == NULL},
         {!is_healthy(a->status), !is_healthy(b->status)},
         /* A version without this field counts failing members as up. */
         {node_text(a->status, "startTime").len > 0, node_text(b->status, "startTime").len > 0},
         {node_number(a->status, "up"), node_number(b->status, "up")},
+        {is_leader(a), is_leader(b)},
     };
 
     for (size_t i = 0; i < CP_COUNT(ranks); i++)
@@ -140,12 +175,84 @@ static struct response *choose(struct response *responses, size_t count)
     struct response *best = NULL;
 
     for (struct response *r = responses; r < responses + count; r++) {
-        for (size_t i = 0; i < count; i++)
-            r->allies += responses[i].status != NULL && are_allies(r, &responses[i]);
+        r->allies = 0;
+        for (const struct response *other = responses; other < responses + count; other++) {
+            if (other->status == NULL || !are_allies(r, other))
+                continue;
+            r->allies++;
+            if (is_leader(other))
+                r->leader_status = other->status;
+        }
         if (r->status != NULL && (best == NULL || knows_more(r, best)))
             best = r;
     }
     return best;
+}
+
+/* ---- the members that were not given ---- */
+
+static bool has_responded(struct span id, const struct response *responses, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (span_eq(node_text(responses[i].status, "self"), id))
+            return true;
+    return false;
+}
+
+static bool was_given(const struct client *c, const char *url)
+{
+    for (size_t i = 0; i < c->endpoints.count; i++)
+        if (strcmp(c->endpoints.items[i].text, url) == 0)
+            return true;
+    return false;
+}
+
+static void add_client_urls(const struct client *c, const json_t *member, struct endpoints *out)
+{
+    const json_t *urls = json_object_get(member, "clientURLs");
+    struct buf why = {0};
+
+    for (size_t i = 0; i < json_array_size(urls) && out->count < ADVERTISED_MAX; i++) {
+        const char *url = json_text(json_array_get(urls, i));
+        bool is_usable = endpoints_is_https(url) ||
+                         (!c->wants_https && span_starts(span_of(url), SPAN("http:")));
+
+        if (is_usable && !was_given(c, url) && endpoints_add(out, span_of(url), &why) != 0)
+            break;
+    }
+    buf_fini(&why);
+}
+
+/* Some ailments are known only to the member itself. Appends the responses of the members that
+ * `best` lists to those of the given endpoints; they borrow their URLs from `advertised`. Seen from
+ * here, such an address may be a stranger's, which gets no password, and is ignored. */
+static void ask_advertised(const struct session *s, const struct response *best,
+                           struct response *responses, struct endpoints *advertised)
+{
+    const json_t *members = json_object_get(best->status, "members");
+    size_t given = s->client.endpoints.count;
+    struct client guest = s->client;
+    struct fail ignored = {0};
+
+    for (size_t i = 0; i < json_array_size(members); i++)
+        if (!has_responded(node_text(json_array_get(members, i), "id"), responses, given))
+            add_client_urls(&s->client, json_array_get(members, i), advertised);
+    if (advertised->count == 0)
+        return;
+    guest.user = NULL;
+    guest.endpoints = *advertised;
+    ask_all(s, &guest, responses + given, &ignored);
+    fail_fini(&ignored);
+    for (size_t i = given; i < given + advertised->count; i++) {
+        struct response *r = &responses[i];
+
+        if (!have_same_cluster_id(best, r) ||
+            has_responded(node_text(r->status, "self"), responses, i)) {
+            json_decref(r->status);
+            r->status = NULL;
+            r->http_status = 0;
+        }
+    }
 }
 
 /* ---- joining ---- */
@@ -202,23 +309,34 @@ static void add_stranger(struct response *best, struct response *r)
                          "away, remove the member, and add it again."));
 }
 
-/* Members word the same problem differently, so only new kinds are added. */
+/* Members word the same problem differently, so only new kinds are added. But of a slow disk, each
+ * knows only its own. */
 static void add_own_problems(json_t *status, const struct response *r)
 {
     const json_t *problems = json_object_get(r->status, "problems");
+    const json_t *blamed = find_wrongly_blamed(r);
 
     for (size_t i = 0; i < json_array_size(problems); i++) {
         const json_t *problem = json_array_get(problems, i);
         struct span kind = node_text(problem, "kind"), remedy = node_text(problem, "remedy");
         struct buf message = {0};
 
-        if (is_listed(json_object_get(status, "problems"), problem, "kind"))
+        if (is_listed(json_object_get(status, "problems"), problem,
+                      span_eq(kind, SPAN("slow_disk")) ? "message" : "kind"))
             continue;
         /* The others have a leader. Advice for a lost majority would do harm. */
         if (span_eq(kind, SPAN("no_leader")) && node_text(status, "leader").len > 0)
             remedy = SPAN("Other members have one. If this lasts, check that member's log.");
         buf_printf(&message, "%s says: ", r->endpoint);
-        buf_span(&message, node_text(problem, "message"));
+        if (blamed != NULL && span_eq(kind, SPAN("unreachable"))) {
+            buf_span(&message, node_text(blamed, "name"));
+            buf_lit(&message, " runs, but is not heard by ");
+            buf_span(&message,
+                     node_text(find_member(r->status, node_text(r->status, "self")), "name"));
+            remedy = SPAN("Check the network between the two. Neither needs to be replaced.");
+        } else {
+            buf_span(&message, node_text(problem, "message"));
+        }
         add_problem(status, kind, &message, remedy);
     }
 }
@@ -276,12 +394,20 @@ static bool join(struct response *best, struct response *r, const struct respons
 json_t *status_fetch(const struct session *s, struct fail *f)
 {
     size_t count = s->client.endpoints.count;
-    struct response *responses = mem_zalloc(count * sizeof(*responses));
+    struct response *responses = mem_zalloc((count + ADVERTISED_MAX) * sizeof(*responses));
+    struct endpoints advertised = {0};
     bool is_well = true;
 
-    ask_all(s, responses, f);
+    ask_all(s, &s->client, responses, f);
 
     struct response *best = choose(responses, count);
+
+    if (best != NULL && !opts_flag(s->global, "no-sync")) {
+        ask_advertised(s, best, responses, &advertised);
+        count += advertised.count;
+        best = choose(responses, count);
+    }
+
     json_t *status = best != NULL ? json_incref(best->status) : NULL;
 
     for (size_t i = 0; best != NULL && i < count; i++)
@@ -299,6 +425,7 @@ json_t *status_fetch(const struct session *s, struct fail *f)
         json_decref(responses[i].status);
         buf_fini(&responses[i].cluster_id);
     }
+    endpoints_fini(&advertised);
     mem_free(responses);
     return status;
 }

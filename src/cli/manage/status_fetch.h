@@ -1,4 +1,5 @@
-/* Asks all endpoints for GET /v2/status at once, and joins their responses. */
+/* Asks all endpoints for GET /v2/status at once, then the other members unless --no-sync is given,
+ * and joins their responses. */
 #pragma once
 
 #include "client/common/session.h"
