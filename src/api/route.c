@@ -77,6 +77,11 @@ static void dispatch(struct api_call *call, struct api_result *out)
         if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)
             out->counted = api_counted_as(call->rq->method);
     }
+    /* Only our own client is known to try another member after an error. */
+    if (out->outcome == API_READ)
+        out->read->holds_refusal = !call->rq->is_own_client;
+    else if (out->outcome == API_PROPOSE)
+        out->proposal->holds_refusal = !call->rq->is_own_client;
 }
 
 void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out)
@@ -127,6 +132,8 @@ void api_read_reply(struct api *a, unsigned slot, const struct api_request *rq,
         note_caught_up(a, slot);
     if (done->code == V2_OK)
         api_handle(a, slot, &confirmed, out);
+    else if (done->refusal != NULL)
+        api_try_later(&out->reply, done->refusal);
     else
         api_error(&out->reply, done->code, buf_as_span(&done->cause), done->refusal_index);
     api_read_forget(&done);

@@ -92,10 +92,25 @@ static struct caller check_password(const struct api_call *call, const struct ac
     return caller;
 }
 
-bool api_awaits_accounts(const struct api_call *call)
+/* The member needs accounts, and its view has none yet. Nobody is admitted then. */
+static bool awaits_accounts(const struct api_call *call)
 {
     return call->api->needs_accounts &&
            !accounts_enabled(version_accounts(view_version(call->view)));
+}
+
+unsigned api_condition(const struct api_call *call)
+{
+    return engine_condition(call->api->engine) | (api_is_ready(call) ? 0 : AILMENT_STARTING) |
+           (awaits_accounts(call) ? AILMENT_NO_ACCOUNTS : 0);
+}
+
+bool api_tell_if_sick(const struct api_call *call, struct api_reply *reply)
+{
+    bool is_sick = condition_has(api_condition(call), EFFECT_UNREADY);
+    if (is_sick)
+        buf_lit(&reply->headers, "X-Copse-Quorum: false\r\n");
+    return is_sick;
 }
 
 uint64_t api_refusal_index(const struct api_call *call)
@@ -128,19 +143,28 @@ static inline bool write_waits(const struct api_call *call, enum grant_need need
     return api_waits_to_catch_up(call, out);
 }
 
+static void refuse_without_accounts(const struct api_call *call, struct api_result *out)
+{
+    const char *needs_leader =
+        "this member needs a leader to learn the accounts: are most of the members up?";
+    if (!(api_condition(call) & (AILMENT_NO_LEADER | AILMENT_STARTING)))
+        api_try_later(&out->reply, condition_reason(AILMENT_NO_ACCOUNTS));
+    else if (atomic_load(&call->api->caught_up_index) == API_NOT_CAUGHT_UP)
+        api_refuse_sick(call, needs_leader, out);
+    else /* to catch up once more would bring no accounts */
+        api_try_later(&out->reply, needs_leader);
+}
+
 /* Sets the caller of the view. A refusal has the form that goes with ASK. */
 static bool identify(const struct api_call *call, const struct grant_ask *ask,
                      struct api_result *out)
 {
     if (engine_has_other_data(call->api->engine)) {
-        api_try_later(&out->reply, API_OTHER_DATA);
+        api_refuse_sick(call, condition_reason(AILMENT_OTHER_DATA), out);
         return false;
     }
-    if (api_awaits_accounts(call)) {
-        bool is_current = engine_has_quorum(call->api->engine) && api_is_ready(call);
-        api_try_later(&out->reply, is_current ? API_AWAITS_ACCOUNTS
-                                              : "this member needs a leader to learn the accounts: "
-                                                "are most of the members up?");
+    if (awaits_accounts(call)) {
+        refuse_without_accounts(call, out);
         return false;
     }
     if (!api_is_ready(call) && api_waits_to_catch_up(call, out)) /* its keys and accounts are old */
@@ -167,7 +191,7 @@ bool api_identify(const struct api_call *call, struct api_result *out)
 
 bool api_may(const struct api_call *call, const struct grant_ask *ask)
 {
-    return !api_awaits_accounts(call) &&
+    return !awaits_accounts(call) &&
            grant_allows(version_accounts(view_version(call->view)), &call->view->caller, ask);
 }
 

@@ -5,11 +5,12 @@
 #include "api/common/call.h"
 
 #define API_NOT_ADMITTED "Insufficient credentials"
-#define API_AWAITS_ACCOUNTS                                                                        \
-    "this member waits for the leader to turn accounts on; all members need --auth-root-hash"
 
-/* The member needs accounts, and its view has none yet. Nobody is admitted then. */
-bool api_awaits_accounts(const struct api_call *call);
+/* The whole condition of this member: see cluster/engine/common/condition.h. */
+unsigned api_condition(const struct api_call *call);
+/* If clients and proxies should choose another member, adds the header that says so, and returns
+ * true. */
+bool api_tell_if_sick(const struct api_call *call, struct api_reply *reply);
 
 bool api_admit(const struct api_call *call, const struct grant_ask *ask, struct api_result *out);
 /* The same for a watch: sets `right`. */
@@ -21,8 +22,6 @@ bool api_identify(const struct api_call *call, struct api_result *out);
 bool api_may(const struct api_call *call, const struct grant_ask *ask);
 /* The same for the key with a slash at its end, as the patterns for a directory have it. */
 bool api_may_inside(const struct api_call *call, struct grant_ask ask);
-
-#define API_OTHER_DATA "this member's data differs from the cluster's: run copse status"
 
 /* Returns true if the request must wait for this member's first linearizable read. */
 bool api_waits_to_catch_up(const struct api_call *call, struct api_result *out);

@@ -62,6 +62,18 @@ bool api_is_clean_path(struct span path)
     return clean;
 }
 
+void api_refuse_sick(const struct api_call *call, const char *cause, struct api_result *out)
+{
+    if (call->rq->is_own_client || engine_decides_alone(call->api->engine)) {
+        api_try_later(&out->reply, cause);
+        return;
+    }
+    out->read = mem_zalloc(sizeof *out->read);
+    out->read->is_catch_up = true;
+    out->read->refusal = cause;
+    out->outcome = API_READ;
+}
+
 bool api_refuse_large_body(const struct api_call *call, struct api_result *out)
 {
     if (call->rq->body_too_large)
@@ -85,7 +97,7 @@ bool api_refuse_loading(const struct api_call *call, struct api_result *out)
     (void)view_version(call->view); /* the engine's answer holds only for an earlier pin */
     bool loading = engine_is_loading(call->api->engine);
     if (loading)
-        api_try_later(&out->reply, "this member is loading a snapshot: try another one");
+        api_refuse_sick(call, "this member is loading a snapshot: try another one", out);
     return loading;
 }
 

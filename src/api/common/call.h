@@ -65,6 +65,10 @@ struct span api_key_of(struct span path);
 /* Whether /v2/keys would take this path without a redirect or a 414. */
 bool api_is_clean_path(struct span path);
 
+/* Refuses the request with HTTP 503, because this member is sick. A client that would stay after a
+ * quick refusal first waits for the member to recover. CAUSE must be static. */
+void api_refuse_sick(const struct api_call *call, const char *cause, struct api_result *out);
+
 /* These return true if they have refused the request. */
 bool api_refuse_large_body(const struct api_call *call, struct api_result *out);
 bool api_refuse_long_key(const struct api_call *call, struct api_result *out);

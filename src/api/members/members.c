@@ -1,18 +1,20 @@
 /* members: /v2/members and /v2/machines: who is in the cluster, for clients and for other members.
  */
 #include "api/members/members.h"
+#include "api/common/admit.h"
 #include "api/common/reply.h"
 #include "api/common/roll.h"
 #include "api/routes.h"
 
 #include <inttypes.h>
 
-/* Clients choose a member by this response, so it says if writes would fail here. */
-static void list(const struct roll *t, struct engine *e, struct api_reply *reply)
+/* Clients choose a member by this response. Our own is also told if all is well, so that it can
+ * tell a sound member from a server that says nothing. */
+static void list(const struct roll *t, const struct api_call *call, struct api_reply *reply)
 {
     struct buf *b = &reply->body;
-    if (!engine_has_quorum(e) || engine_has_other_data(e))
-        buf_lit(&reply->headers, "X-Copse-Quorum: false\r\n");
+    if (!api_tell_if_sick(call, reply) && call->rq->is_own_client)
+        buf_lit(&reply->headers, "X-Copse-Quorum: true\r\n");
     reply->status = 200;
     reply->type = API_TYPE_JSON;
     buf_lit(b, "{\"members\":[");
@@ -40,7 +42,7 @@ static void show_leader(const struct roll *t, struct engine *e, struct api_reply
 }
 
 /* Clients replace their endpoints by this list, so a starting member must not send an empty or old
- * one. Without a leader it tells what it knows, for `copse status`, unless it is new. */
+ * one. If it cannot catch up, it tells what it knows, unless it is new. */
 static bool waits_to_list(const struct api_call *call, struct api_result *out)
 {
     struct engine *e = call->api->engine;
@@ -50,7 +52,8 @@ static bool waits_to_list(const struct api_call *call, struct api_result *out)
     roll_read(&t, e);
     bool knows_itself = roll_find(&t, engine_member_id(e)) != NULL;
     roll_fini(&t);
-    return api_waits(call, !knows_itself || engine_has_quorum(e), 0, out);
+    bool can_catch_up = !condition_has(engine_condition(e), EFFECT_FAILS_LEADER_CHECK);
+    return api_waits(call, !knows_itself || can_catch_up, 0, out);
 }
 
 static void members_handle(const struct api_call *call, struct api_result *out)
@@ -63,7 +66,7 @@ static void members_handle(const struct api_call *call, struct api_result *out)
         struct roll t;
         roll_read(&t, call->api->engine);
         if (name.len == 0)
-            list(&t, call->api->engine, reply);
+            list(&t, call, reply);
         else if (span_eq(name, SPAN("leader")))
             show_leader(&t, call->api->engine, reply);
         else

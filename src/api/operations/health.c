@@ -10,17 +10,9 @@
 
 #include <inttypes.h>
 
-bool health_is_good(const struct api_call *call)
-{
-    struct engine_figures f;
-    engine_figures(call->api->engine, &f);
-    return f.troubles == 0 && engine_has_quorum(call->api->engine) &&
-           !engine_is_loading(call->api->engine) && api_is_ready(call) && !api_awaits_accounts(call);
-}
-
 void health_handle(const struct api_call *call, struct api_result *out)
 {
-    if (health_is_good(call))
+    if (!condition_has(api_condition(call), EFFECT_UNHEALTHY))
         api_fixed(&out->reply, 200, API_TYPE_TEXT, SPAN("{\"health\":\"true\"}"));
     else
         api_fixed(&out->reply, 503, API_TYPE_TEXT_NOSNIFF, SPAN("{\"health\":\"false\"}\n"));
@@ -45,31 +37,16 @@ static const char *say_not_called(const struct api *a, struct buf *words)
     return buf_cstr(words);
 }
 
-/* Returns NULL if there is none. The text may be in WORDS. */
-static const char *leader_problem(const struct api_call *call, struct buf *words)
+/* Why the check with this EFFECT fails, or NULL. The text may be in WORDS. */
+static const char *problem_of(const struct api *a, unsigned condition, enum effect effect,
+                              struct buf *words)
 {
-    const struct api *a = call->api;
-    if (engine_has_other_data(a->engine))
-        return API_OTHER_DATA;
-    if (engine_is_loading(a->engine))
-        return "this member is loading the leader's snapshot";
-    if (engine_has_quorum(a->engine) && !api_is_ready(call))
-        return "this member has not caught up since its start: can it call the leader?";
-    if (engine_has_quorum(a->engine))
-        return api_awaits_accounts(call) ? API_AWAITS_ACCOUNTS : NULL;
-    if (a->not_called != NULL && a->not_called(a->peers))
+    const struct ailment_row *row = condition_find(condition, effect);
+    if (row == NULL)
+        return NULL;
+    if (row->ailment == AILMENT_NO_LEADER && a->not_called != NULL && a->not_called(a->peers))
         return say_not_called(a, words);
-    return "no leader is known: are most of the other members reachable?";
-}
-
-/* Returns NULL if there is none. */
-static const char *log_problem(const struct engine_figures *f)
-{
-    if (f->troubles & TROUBLE_LOG_GONE)
-        return "files of the log are gone: run copse backup, then copse status";
-    if (f->troubles & TROUBLE_DISK_HANGS)
-        return "the disk hangs: check it with dmesg and iostat";
-    return f->log_full ? "no room for the log: make room on the disk of the data directory" : NULL;
+    return row->reason;
 }
 
 /* VALUE NULL: any. */
@@ -116,11 +93,11 @@ void livez_handle(const struct api_call *call, struct api_result *out)
 void readyz_handle(const struct api_call *call, struct api_result *out)
 {
     struct buf *b = &out->reply.body, words = {0};
-    struct engine_figures f;
-    engine_figures(call->api->engine, &f);
+    const struct api *a = call->api;
+    unsigned condition = api_condition(call);
     bool well = check(call, "serving", NULL, b);
-    well &= check(call, "leader", leader_problem(call, &words), b);
-    well &= check(call, "log_space", log_problem(&f), b);
+    well &= check(call, "leader", problem_of(a, condition, EFFECT_FAILS_LEADER_CHECK, &words), b);
+    well &= check(call, "log_space", problem_of(a, condition, EFFECT_FAILS_LOG_CHECK, &words), b);
     conclude(call, "readyz", well, &out->reply);
     buf_fini(&words);
 }

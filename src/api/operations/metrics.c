@@ -1,5 +1,6 @@
 /* metrics: /metrics in the text form of Prometheus: what the engine, the log and the tree tell,
  * under etcd's names where the meaning is the same, else as copse_*. */
+#include "api/common/admit.h"
 #include "api/operations/operations.h"
 
 #include "base/proto/compat.h"
@@ -76,7 +77,7 @@ static void disk(struct buf *b, const struct engine_figures *f)
     metric_counter(b, "etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.",
                    metric_get(&f->log->written_bytes));
     metric_gauge(b, "copse_disk_full",
-                 "1 if writes are refused because the log has no room to grow.", f->log_full);
+                 "1 if the log has no room to grow.", f->log_full);
     metric_head(b, "etcd_debugging_snap_save_total_duration_seconds", "histogram",
                 "The total latency distributions of save called by snapshot.");
     metric_histogram(b, "etcd_debugging_snap_save_total_duration_seconds", NULL, f->snapshot);
@@ -194,13 +195,25 @@ static void passwords(struct buf *b, struct guard *g)
     metric_gauge(b, "copse_auth_waiting", "Passwords that wait to be proven or hashed.", s.waiting);
 }
 
+static void health(struct buf *b, unsigned condition)
+{
+    metric_gauge(b, "copse_healthy", "1 if /health succeeds.",
+                 !condition_has(condition, EFFECT_UNHEALTHY));
+    metric_gauge(b, "copse_ready", "1 if /readyz succeeds.",
+                 !condition_has(condition, EFFECT_UNREADY));
+    metric_head(b, "copse_condition", "gauge", "1 for each cause that ails this member.");
+    for (const struct ailment_row *row = condition_table; row->name != NULL; row++)
+        buf_printf(b, "copse_condition{cause=\"%s\"} %d\n", row->name,
+                   (condition & row->ailment) != 0);
+}
+
 void metrics_handle(const struct api_call *call, struct api_result *out)
 {
     struct engine *e = call->api->engine;
     struct buf *b = &out->reply.body;
     struct engine_figures f;
     engine_figures(e, &f);
-    metric_gauge(b, "copse_healthy", "1 if /health succeeds.", health_is_good(call));
+    health(b, api_condition(call));
     server(b, e, &f);
     followers(b, e);
     disk(b, &f);

@@ -1,14 +1,15 @@
 #include "api/operations/operations.h"
+#include "api/common/admit.h"
 #include "api/common/reply.h"
 #include "api/routes.h"
 #include "base/proto/compat.h"
 
 static void version_handle(const struct api_call *call, struct api_result *out)
 {
-    (void)call;
     api_fixed(
         &out->reply, 200, API_TYPE_JSON,
         SPAN("{\"etcdserver\":\"" COMPAT_SERVER "\",\"etcdcluster\":\"" COMPAT_CLUSTER "\"}"));
+    (void)api_tell_if_sick(call, &out->reply); /* this is what a proxy asks for */
 }
 
 const struct api_route operations_routes[] = {

@@ -3,9 +3,6 @@
 
 #include "api/common/call.h"
 
-/* What /health reports. */
-bool health_is_good(const struct api_call *call);
-
 api_handler backup_handle;
 api_handler health_handle;
 api_handler livez_handle;

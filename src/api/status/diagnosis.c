@@ -61,11 +61,12 @@ static void explain_refusal(const struct survey *s, enum peer_refusal refusal, s
             add_name(&p->message, &s->members[i]);
 }
 
-/* Members can be changed only through a leader. */
+/* Members can be changed only through a leader. A member that is out of touch with it may blame
+ * the wrong one. */
 static void offer_command(const struct survey *s, const struct survey_member *m, const char *before,
                           const char *after, struct problem *p)
 {
-    if (s->leader != 0)
+    if (s->leader != 0 && !(s->own_condition & (AILMENT_LATE | AILMENT_UNHEARD)))
         buf_printf(&p->remedy, "%s %" PRIx64 "%s", before, m->row->id, after);
 }
 
@@ -110,11 +111,27 @@ static void check_state(const struct survey *s, const struct survey_member *m, s
         p->kind = "unknown";
         buf_lit(&p->message, " has not been heard from yet");
         buf_lit(&p->remedy, "Ask again in a few seconds, or ask the leader.");
-    } else if (m->status.lag != REPORT_UNKNOWN && m->status.lag > DIAGNOSIS_LAG_ENTRIES) {
-        p->kind = "lag";
-        buf_printf(&p->message, " is %" PRIu64 " log entries behind", m->status.lag);
-        buf_lit(&p->remedy, "If it does not catch up, check its disk and its network.");
     }
+}
+
+static void check_progress(const struct survey_member *m, struct problem *p)
+{
+    if (m->condition & AILMENT_UNHEARD) {
+        p->kind = "unheard";
+        buf_lit(&p->message, " hears the leader, but cannot call it");
+        buf_lit(&p->remedy, "Check its network and firewall. Its log has the reason as "
+                            "peer.unreachable.");
+        return;
+    }
+    if (m->condition & AILMENT_LATE)
+        buf_printf(&p->message, " is more than %d s behind, so its values are old",
+                   CONDITION_LATE_S);
+    else if (m->status.lag != REPORT_UNKNOWN && m->status.lag > DIAGNOSIS_LAG_ENTRIES)
+        buf_printf(&p->message, " is %" PRIu64 " log entries behind", m->status.lag);
+    else
+        return;
+    p->kind = "lag";
+    buf_lit(&p->remedy, "If it does not catch up, check its disk and its network.");
 }
 
 /* Returns how many members share the most frequent of the founding ids that were refused. */
@@ -139,7 +156,7 @@ static void add_other_side(struct buf *b, const struct survey *s, uint64_t found
 {
     size_t start = b->len;
     for (const struct survey_member *m = s->members; m < s->members + s->roll.n; m++) {
-        if ((m->troubles & TROUBLE_OTHER_DATA) ||
+        if ((m->condition & AILMENT_OTHER_DATA) ||
             (founding_id != 0 && m->other_founding_id != founding_id))
             continue;
         if (b->len > start)
@@ -152,14 +169,15 @@ static void add_other_side(struct buf *b, const struct survey *s, uint64_t found
 
 static void check_data(const struct survey *s, const struct survey_member *m, struct problem *p)
 {
-    if (!(m->troubles & TROUBLE_OTHER_DATA))
+    if (!(m->condition & AILMENT_OTHER_DATA))
         return;
     uint64_t side = 0;
-    unsigned side_size = m->troubles & TROUBLE_OTHER_FOUNDING ? count_largest_side(s, &side) : 0;
+    bool is_founding = (m->status.report.troubles & TROUBLE_OTHER_FOUNDING) != 0;
+    unsigned side_size = is_founding ? count_largest_side(s, &side) : 0;
     p->kind = "other_data";
     buf_lit(&p->message, " serves no requests, because its data differs from that of ");
     add_other_side(&p->message, s, side);
-    if (m->troubles & TROUBLE_OTHER_FOUNDING)
+    if (is_founding)
         buf_lit(&p->message, ": the cluster was founded twice, or restored in part");
     else
         buf_lit(&p->message, ": it has applied writes that their leader does not have");
@@ -183,12 +201,12 @@ static void check_data(const struct survey *s, const struct survey_member *m, st
 
 static void check_log(const struct survey *s, const struct survey_member *m, struct problem *p)
 {
-    if (m->troubles & TROUBLE_DISK_HANGS) {
+    if (m->condition & AILMENT_DISK_HANGS) {
         p->kind = "disk_hangs";
         buf_lit(&p->message, " stores no writes, because its disk hangs");
         buf_lit(&p->remedy,
                 "Check the disk with dmesg and iostat. Stop no other member meanwhile.");
-    } else if (m->troubles & TROUBLE_LOG_GONE) {
+    } else if (m->condition & AILMENT_LOG_GONE) {
         p->kind = "log_gone";
         buf_lit(&p->message, " has lost files of its log: a restart would lose its data");
         buf_lit(
@@ -202,6 +220,11 @@ static void check_log(const struct survey *s, const struct survey_member *m, str
         else
             buf_lit(&p->remedy, "start any member that is down, and ask again. If none is down, "
                                 "restore that backup.");
+    } else if (m->condition & AILMENT_SLOW_DISK) {
+        p->kind = "slow_disk";
+        buf_lit(&p->message, " has a slow disk: its syncs take more than a second");
+        buf_lit(&p->remedy, "Find with iostat what else uses the disk, or give the log its own "
+                            "disk with --wal-dir.");
     }
 }
 
@@ -220,9 +243,10 @@ static void check_memory(const struct member_report *r, struct problem *p)
             "Delete keys, keep less history, or restart it with a higher --max-memory.");
 }
 
-static void check_disk(const struct member_report *r, struct problem *p)
+static void check_disk(const struct survey_member *m, struct problem *p)
 {
-    if (r->log_full && !(r->troubles & TROUBLE_LOG_GONE))
+    const struct member_report *r = &m->status.report;
+    if (m->condition & AILMENT_DISK_FULL)
         buf_lit(&p->message, " has no disk space left for its log");
     else if (num_excess(r->disk_free_bytes, r->data_bytes) < DIAGNOSIS_DISK_BYTES)
         buf_printf(&p->message, " has only %" PRIu64 " MiB of free disk space",
@@ -252,14 +276,15 @@ static void check_certificate(const struct member_report *r, int64_t now_s, stru
 
 static void check_leader(const struct survey *s, struct problem *p)
 {
-    if (s->leader != 0)
+    /* With other data, this member ignores any leader. */
+    if (s->leader != 0 || (s->own_condition & AILMENT_OTHER_DATA))
         return;
-    for (unsigned i = 0; i < s->roll.n; i++) /* with other data, this member ignores any leader */
-        if (s->members[i].row->id == s->self && (s->members[i].troubles & TROUBLE_OTHER_DATA))
-            return;
     p->kind = "no_leader";
     buf_lit(&p->message, "there is no leader");
-    if (s->voters_up >= s->majority)
+    if (s->voters_up >= s->majority && (s->own_condition & AILMENT_SLOW_DISK))
+        buf_lit(&p->remedy,
+                "Mend the slow disks, or raise --election-timeout: a vote needs a sync.");
+    else if (s->voters_up >= s->majority)
         buf_lit(&p->remedy, "Wait for the election. If it does not end, check the members' logs.");
     else if (s->voters_failing > 0)
         buf_lit(&p->remedy, "Start any member that is down, and mend those that are failing.");
@@ -387,6 +412,8 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
         const struct survey_member *m = &s->members[i];
         check_state(s, m, &p);
         report(&d->problems, m, &p);
+        check_progress(m, &p);
+        report(&d->problems, m, &p);
         if (!m->status.has_report)
             continue;
         check_data(s, m, &p);
@@ -395,7 +422,7 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
         report(&d->problems, m, &p);
         check_memory(&m->status.report, &p);
         report(&d->problems, m, &p);
-        check_disk(&m->status.report, &p);
+        check_disk(m, &p);
         report(&d->problems, m, &p);
         check_certificate(&m->status.report, s->wall_ns / NS_PER_S, &p);
         report(&d->problems, m, &p);

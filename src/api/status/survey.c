@@ -11,15 +11,27 @@ static int by_name(const void *a, const void *b)
     return order != 0 ? order : (x->row->id > y->row->id) - (x->row->id < y->row->id);
 }
 
-static struct survey_member look_at(struct engine *e, const struct roll_row *row, int64_t wall_ns)
+static unsigned condition_of(const struct survey *s, uint64_t id,
+                             const struct member_status *status)
+{
+    if (id == s->self)
+        return s->own_condition;
+    unsigned condition = status->has_report ? condition_of_report(&status->report) : 0;
+    /* If this member is behind, it may be only the reports that are late. */
+    if (status->is_late && id != s->leader && !(condition & AILMENT_OTHER_DATA) &&
+        !condition_has(s->own_condition, EFFECT_FAILS_LEADER_CHECK))
+        condition |= AILMENT_LATE;
+    return condition;
+}
+
+static struct survey_member look_at(const struct survey *s, const struct roll_row *row)
 {
     struct survey_member m = {.row = row, .unreachable_s = REPORT_UNKNOWN};
-    engine_member_status(e, row->id, &m.status);
+    engine_member_status(s->api->engine, row->id, &m.status);
     if (m.status.reach == MEMBER_UP) {
-        m.troubles = m.status.has_report ? m.status.report.troubles : 0;
-        bool is_full = m.status.has_report && m.status.report.log_full;
-        m.state = is_full || m.troubles != 0 ? SURVEY_FAILING : SURVEY_UP;
-        if (m.troubles != 0) /* what it has applied says nothing about what it stores */
+        m.condition = condition_of(s, row->id, &m.status);
+        m.state = condition_has(m.condition, EFFECT_SHOWS_FAILING) ? SURVEY_FAILING : SURVEY_UP;
+        if (m.status.report.troubles != 0) /* what it has applied is not what it stores */
             m.status.lag = REPORT_UNKNOWN;
         return m;
     }
@@ -28,7 +40,7 @@ static struct survey_member look_at(struct engine *e, const struct roll_row *row
     if (row->info.name.len == 0) {
         m.state = SURVEY_UNSTARTED;
     } else if (m.status.reach == MEMBER_UNREACHABLE) {
-        int64_t silent_ns = wall_ns - m.status.since_ns;
+        int64_t silent_ns = s->wall_ns - m.status.since_ns;
         m.state = SURVEY_UNREACHABLE;
         m.unreachable_s = silent_ns > 0 ? (uint64_t)(silent_ns / NS_PER_S) : 0;
     }
@@ -36,12 +48,11 @@ static struct survey_member look_at(struct engine *e, const struct roll_row *row
 }
 
 /* Clients find a member only once its name and URLs are in the log. */
-static void find_starting(struct survey *s, const struct api_call *call)
+static void find_starting(struct survey *s)
 {
-    bool serves = api_is_ready(call) && !api_awaits_accounts(call);
     for (struct survey_member *m = s->members; m < s->members + s->roll.n; m++) {
         if (m->state == SURVEY_UP &&
-            (m->row->info.name.len == 0 || (m->row->id == s->self && !serves))) {
+            (m->row->info.name.len == 0 || condition_has(m->condition, EFFECT_SHOWS_STARTING))) {
             m->state = SURVEY_STARTING;
             s->up--;
         }
@@ -55,16 +66,18 @@ void survey_take(struct survey *s, const struct api_call *call)
     struct engine_status own;
     engine_status(e, &own);
     blob_unref(own.name);
+    unsigned condition = api_condition(call);
     *s = (struct survey){.api = api,
                          .self = own.member_id,
-                         .leader = engine_has_quorum(e) ? own.leader_id : 0,
+                         .own_condition = condition,
+                         .leader = condition & AILMENT_NO_LEADER ? 0 : own.leader_id,
                          .start_ns = own.start_ns,
                          .wall_ns = clock_wall_ns(&clock_system)};
     roll_read(&s->roll, e);
     bool is_member = roll_find(&s->roll, s->self) != NULL;
     for (unsigned i = 0; i < s->roll.n; i++) {
         struct survey_member *m = &s->members[i];
-        *m = look_at(e, &s->roll.rows[i], s->wall_ns);
+        *m = look_at(s, &s->roll.rows[i]);
         if (api->refusal != NULL && is_member) /* all refuse a member that was removed */
             m->refusal = api->refusal(api->peers, m->row->id);
         if (m->refusal == REFUSAL_TWIN) {
@@ -95,6 +108,6 @@ void survey_take(struct survey *s, const struct api_call *call)
     if (s->leader == s->self && s->voters_up + s->voters_failing + s->unknown < s->majority)
         s->leader = 0;
     if (s->leader != 0)
-        find_starting(s, call);
+        find_starting(s);
     qsort(s->members, s->roll.n, sizeof(s->members[0]), by_name);
 }

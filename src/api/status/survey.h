@@ -18,7 +18,7 @@ struct survey_member {
     enum survey_state state;
     enum peer_refusal refusal;
     uint64_t other_founding_id;  /* it is not up, and was refused for this id; or 0 */
-    unsigned troubles;           /* bits of enum member_trouble */
+    unsigned condition;          /* as far as this member knows it */
     bool only_calls;             /* it reaches this member, which does not reach it */
     uint64_t unreachable_s;      /* or REPORT_UNKNOWN */
     struct member_status status; /* has no report and no lag unless it is heard */
@@ -31,6 +31,7 @@ struct survey {
     unsigned up, unknown, refused;
     unsigned voters, voters_up, voters_failing, majority;
     uint64_t self;
+    unsigned own_condition;
     uint64_t leader; /* 0 if there is none that can commit */
     int64_t wall_ns, start_ns;
 };

@@ -18,20 +18,16 @@
 #define RECLAIM_BUDGET 500 /* items freed a turn while requests wait */
 #define NS_NEVER       UINT64_MAX
 
-#define CAUSE_STOPPED   "etcdserver: server stopped"
-#define CAUSE_NO_LEADER "etcdserver: no leader"
+#define CAUSE_STOPPED "etcdserver: server stopped"
 
 /* ---- mail ---- */
 
 static void take_proposal(struct engine *e, struct proposal *p)
 {
-    int trouble = atomic_load(&e->env.log_trouble);
     if (atomic_load(&e->env.stopping))
         writes_fail(&e->writes, p, CAUSE_STOPPED);
-    else if (lineage_guard_is_excluded(&e->guard))
-        writes_fail(&e->writes, p, CAUSE_NO_LEADER);
-    else if (trouble != 0)
-        writes_fail_no_room(&e->writes, p, trouble);
+    else if (!checkup_takes_writes(&e->checkup))
+        writes_refuse(&e->writes, p);
     else if (feature_level_hold(&e->feature_level, p))
         return;
     else if (renewals_hold(&e->renewals, p))
@@ -153,17 +149,19 @@ static void take_mail(struct engine *e)
 /* ---- the turn ---- */
 
 /* Nobody knows for how long what this member shows will be old. */
-static void end_stale_reads(struct engine *e, enum outage outage)
+static void end_stale_reads(struct engine *e, enum outage_news outage)
 {
-    bool is_excluded = lineage_guard_is_excluded(&e->guard);
-    if (is_excluded || outage == OUTAGE_LONG)
+    unsigned condition = checkup_condition(&e->checkup);
+    bool serves_watches = !condition_has(condition, EFFECT_NO_WATCHES);
+    if (!serves_watches || outage == OUTAGE_LONG)
         watches_end(e->state.hub);
     else if (outage == OUTAGE_BEGINS)
         watches_end_for_outage(e->state.hub);
-    if (is_excluded)
-        quorum_reads_fail(&e->quorum_reads, CAUSE_NO_LEADER);
-    else if (outage != OUTAGE_NONE)
-        quorum_reads_fail_for_outage(&e->quorum_reads, CAUSE_NO_LEADER);
+    if (condition_has(condition, EFFECT_NO_QUORUM_READS))
+        quorum_reads_refuse(&e->quorum_reads,
+                            &(struct read_refusal){.cause = CAUSE_NO_LEADER,
+                                                   .is_held = checkup_holds_refusals(&e->checkup),
+                                                   .spares_watches = serves_watches});
 }
 
 /* Whether this member decides alone is told in the turn of the change that ends it: nobody else can
@@ -239,7 +237,7 @@ static void serve_watches(struct engine *e)
     struct watch_begin now = {.etcd_index = store_index(e->state.store),
                               .raft_index = metric_get(&e->published.raft_index),
                               .raft_term = metric_get(&e->published.raft_term),
-                              .leaderless = e->leadership.leaderless,
+                              .is_outage = e->checkup.outage_ms != 0,
                               .loading = engine_is_loading(e),
                               .store = e->state.store,
                               .last_turn = atomic_load(&e->env.stopping)};
@@ -274,7 +272,8 @@ static void turn(struct engine *e, bool follows_log)
     if (env->now_ms >= tick_deadline_ms(e))
         consensus_tick(env->consensus, env->now_ms);
     membership_sync_turn(&e->membership_sync);
-    end_stale_reads(e, leadership_turn(&e->leadership, e->log.last_lsn));
+    leadership_turn(&e->leadership, e->log.last_lsn);
+    end_stale_reads(e, checkup_turn(&e->checkup));
     if (founding_turn(&e->founding))
         peer_addresses_reconnect(&e->peer_addresses);
     peer_addresses_turn(&e->peer_addresses);
@@ -369,6 +368,7 @@ uint64_t engine_deadline_ns(struct engine *e)
                                             : memory_use_deadline_ms(&e->memory_use));
     ms = num_min(ms, membership_sync_deadline_ms(&e->membership_sync));
     ms = num_min(ms, leadership_deadline_ms(&e->leadership));
+    ms = num_min(ms, checkup_deadline_ms(&e->checkup));
     ms = num_min(ms, e->reports.due_ms);
     uint64_t ns = ms < NS_NEVER / (uint64_t)NS_PER_MS ? ms * (uint64_t)NS_PER_MS : NS_NEVER;
     ns = num_min(ns, writes_overdue_ns(&e->writes));
@@ -504,7 +504,10 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
                                         .reports = &e->reports,
                                         .snapshots = &e->snapshots};
     e->admission = (struct admission){.use = &e->memory_use};
+    e->checkup =
+        (struct checkup){.env = env, .log = &e->log, .state = &e->state, .reports = &e->reports};
     writes_init(&e->writes, env, &e->admission);
+    e->writes.checkup = &e->checkup;
     e->feature_level = (struct feature_level){
         .env = env, .state = &e->state, .writes = &e->writes, .reports = &e->reports};
     e->renewals = (struct renewals){.env = env, .state = &e->state, .writes = &e->writes};
@@ -517,7 +520,6 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
         .env = env, .conf = &e->conf, .state = &e->state, .writes = &e->writes};
     e->membership_sync = (struct membership_sync){.env = env, .members = &e->state.members};
     e->leadership = (struct leadership){.env = env,
-                                        .reports = &e->reports,
                                         .lock = PTHREAD_MUTEX_INITIALIZER,
                                         .changed = PTHREAD_COND_INITIALIZER};
     e->peer_addresses =

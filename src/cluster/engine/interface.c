@@ -47,9 +47,9 @@ bool engine_read(struct engine *e, struct quorum_read *r)
 {
     CP_ASSERT(r->done != NULL);
     r->mail.kind = MAIL_READ;
-    r->deadline_ns =
-        clock_mono_ns(e->conf.clock) +
-        (r->has_timeout ? r->timeout_s * (uint64_t)NS_PER_S : env_write_timeout_ns(&e->env));
+    uint64_t now_ns = clock_mono_ns(e->conf.clock);
+    r->hold_ns = now_ns + env_write_timeout_ns(&e->env);
+    r->deadline_ns = r->has_timeout ? now_ns + r->timeout_s * (uint64_t)NS_PER_S : r->hold_ns;
     return mailbox_leave(&e->box, &r->mail);
 }
 
@@ -170,7 +170,8 @@ bool engine_has_leader(const struct engine *e)
     return atomic_load_explicit(&e->published.has_leader, memory_order_relaxed);
 }
 
-bool engine_has_quorum(struct engine *e)
+/* A leader is known, and neither it nor half of the voters have closed their connections. */
+static bool has_quorum(struct engine *e)
 {
     int64_t since_ns;
     return member_reports_have_quorum(&e->reports, leadership_leader(&e->leadership, &since_ns));
@@ -259,6 +260,20 @@ static uint8_t own_troubles(const struct engine *e)
     return (uint8_t)troubles;
 }
 
+unsigned engine_condition(struct engine *e)
+{
+    unsigned condition = checkup_condition(&e->checkup);
+    if (!has_quorum(e))
+        condition |= AILMENT_NO_LEADER;
+    if (engine_is_loading(e))
+        condition |= AILMENT_LOADING;
+    if (own_troubles(e) & TROUBLE_DISK_HANGS)
+        condition |= AILMENT_DISK_HANGS;
+    else if (e->env.wal != NULL && wal_is_slow(e->env.wal))
+        condition |= AILMENT_SLOW_DISK;
+    return condition;
+}
+
 static struct member_report own_report(const struct engine *e)
 {
     const struct published *p = &e->published;
@@ -284,7 +299,7 @@ void engine_member_status(struct engine *e, uint64_t id, struct member_status *o
     if (id == e->env.self)
         out->report = own_report(e);
     member_reports_status(&e->reports, id, out);
-    if (!engine_has_quorum(e)) /* others may have gone on without those that this member hears */
+    if (!has_quorum(e)) /* others may have gone on without those that this member hears */
         out->lag = REPORT_UNKNOWN;
     else if (out->older && metric_get(&e->published.figures[FIGURE_IS_LEADER]))
         out->lag = num_excess(engine_raft_index(e),
@@ -432,7 +447,6 @@ void engine_figures(struct engine *e, struct engine_figures *out)
     out->queue = atomic_load_explicit(&e->box.count, memory_order_relaxed);
     out->oldest_pin_ms = look_at_pins(e, clock_mono_ns(e->conf.clock) / NS_PER_MS);
     out->log_full = own.log_full;
-    out->troubles = own.troubles;
     out->snapshot = &e->snapshots.duration;
     out->log = wal_figures(e->env.wal);
 }

@@ -14,6 +14,7 @@
 #include "cluster/engine/guards/lineage_guard.h"
 #include "cluster/engine/guards/lineage_note.h"
 #include "cluster/engine/members/announce_member.h"
+#include "cluster/engine/members/checkup.h"
 #include "cluster/engine/members/leadership.h"
 #include "cluster/engine/members/member_reports.h"
 #include "cluster/engine/members/membership_sync.h"
@@ -89,6 +90,7 @@ struct engine {
     struct peer_addresses peer_addresses;
     struct peer_messages peer_messages;
     struct member_reports reports;
+    struct checkup checkup;
     struct founding founding;
     struct lineage_guard guard;
     struct lineage_note lineage_note;

@@ -54,7 +54,6 @@ struct engine_figures {
     uint64_t oldest_pin_ms; /* for how long the oldest reader has kept an old version */
     uint64_t memory_limit_bytes, data_limit_bytes;
     bool log_full;
-    unsigned troubles; /* bits of enum member_trouble */
     /* valid until engine_stop */
     const struct histogram *snapshot;
     const struct wal_figures *log;
@@ -84,10 +83,11 @@ void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free
                      int64_t certificate_end_s);
 /* Looks whether the log and the newest snapshot are still on the disk, which may take a while. */
 void engine_check_files(struct engine *e);
+/* This member's ailments: see common/condition.h. Those that depend on the version that a request
+ * reads are missing; api_condition adds them. */
+unsigned engine_condition(struct engine *e);
 /* This member's data differs from the cluster's, so it must serve none of it. */
 bool engine_has_other_data(const struct engine *e);
-/* A leader is known, and neither it nor half of the voters have closed their connections. */
-bool engine_has_quorum(struct engine *e);
 /* True while the tree is freed to make room for the leader's snapshot. Ask after store_pin, and do
  * not look at any node if it is true. */
 bool engine_is_loading(const struct engine *e);

@@ -19,6 +19,7 @@ struct proposal {
     const char *(*objection)(const struct proposal *p);
     void *judge;          /* the caller's own, for that */
     bool is_heartbeat;    /* it may wait to share a write of the log: see renewals.h */
+    bool holds_refusal;   /* its client would stay after a quick one: see checkup.h */
     uint64_t deadline_ns; /* monotonic; set by engine_propose */
     uint64_t term;        /* engine: in which it was sent to the leader; 0: not yet */
     uint64_t number;      /* engine: of the frame it was sent in; 0: it was sent here */

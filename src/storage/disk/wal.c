@@ -18,6 +18,9 @@
 #include <sched.h>
 
 #define BUFFER_KEPT_BYTES ((size_t)4 << 20) /* a larger one is given back once written */
+#define SLOW_SYNC_MS   1000
+#define SLOW_MEMORY_MS 30000 /* for how long an idle disk still counts as slow */
+
 #define PAUSE_MS          5000 /* without a check for so long, the whole process was stopped */
 
 /* Records behind what was written that have their place in the present segment. */
@@ -54,8 +57,10 @@ struct wal {
     _Atomic uint64_t busy_ms;   /* since when the log thread has waited for the disk, or 0 */
     _Atomic uint64_t hang_ms;   /* the busy_ms that was last logged as a hang */
     _Atomic uint64_t checked_ms, awake_ms; /* the last wal_check_hang; the first after a pause */
+    _Atomic uint64_t slow_until_ms;
     atomic_bool checks_files;   /* the owner calls wal_check_files */
     /* Log thread only. */
+    bool was_sync_slow;
     struct buf writing;
     size_t written; /* of it */
     struct placed placed;
@@ -172,6 +177,20 @@ static void call_back(struct wal *w)
         sched_yield();
 }
 
+/* One slow sync does not make a slow disk: the process may have been paused. */
+static void note_sync(struct wal *w, uint64_t took_ns)
+{
+    bool is_slow = took_ns > SLOW_SYNC_MS * (uint64_t)NS_PER_MS;
+    histogram_note(&w->figures.sync, took_ns);
+    if (w->was_sync_slow)
+        atomic_store(&w->slow_until_ms, is_slow ? clock_mono_ms() + SLOW_MEMORY_MS : 0);
+    w->was_sync_slow = is_slow;
+    if (is_slow)
+        log_seldom(LOG_WARN, "wal.slow", LOG_S("dir", w->dir), LOG_U("ms", took_ns / NS_PER_MS),
+                   LOG_S("effect", "writes and elections that need this member wait as long"),
+                   LOG_S("do", "if this goes on, check the disk with iostat"));
+}
+
 /* The placed records. 0, or why there is no room; then the same can be tried again. */
 static int write_durably(struct wal *w)
 {
@@ -185,7 +204,7 @@ static int write_durably(struct wal *w)
         rv = disk_full_or_die(s->path, "sync", segment_sync(io, s));
     if (rv < 0)
         return rv;
-    histogram_note(&w->figures.sync, clock_mono_ns(&clock_system) - begin_ns);
+    note_sync(w, clock_mono_ns(&clock_system) - begin_ns);
     metric_count(&w->figures.written_bytes, n);
     if (!s->temporary)
         return 0;
@@ -545,6 +564,11 @@ bool wal_check_hang(struct wal *w)
                   LOG_S("effect", "this member stores no writes"),
                   LOG_S("do", "check the disk with dmesg and iostat, and stop no other member"));
     return true;
+}
+
+bool wal_is_slow(const struct wal *w)
+{
+    return clock_mono_ms() < atomic_load(&w->slow_until_ms);
 }
 
 bool wal_check_files(struct wal *w, uint64_t snapshot_index)

@@ -144,6 +144,8 @@ void wal_purge(struct wal *w, uint64_t index);
  * disk. Call it every second: a long pause means that the process was stopped, and does not count.
  * Any thread. */
 bool wal_check_hang(struct wal *w);
+/* True if the last two syncs took over a second each, and were not long ago. Any thread. */
+bool wal_is_slow(const struct wal *w);
 /* Looks whether a restart from the snapshot at SNAPSHOT_INDEX would find the log. If not, it
  * returns false, and `space` is told ERR_LOG_GONE until the files are back. The open segment still
  * takes records, because a backup needs a leader. Only for diskio_system. Any thread. */

@@ -119,9 +119,11 @@ bool engine_has_leader(const struct engine *e)
     return e->leader;
 }
 
-bool engine_has_quorum(struct engine *e)
+unsigned engine_condition(struct engine *e)
 {
-    return e->leader;
+    return e->condition | condition_of_report(&e->own_status.report) |
+           (e->leader ? 0 : AILMENT_NO_LEADER) | (e->log_full ? AILMENT_DISK_FULL : 0) |
+           (e->loading ? AILMENT_LOADING : 0);
 }
 
 bool engine_has_other_data(const struct engine *e)
@@ -149,7 +151,6 @@ void engine_figures(struct engine *e, struct engine_figures *out)
 {
     *out =
         (struct engine_figures){.log_full = e->log_full, .snapshot = &e->histogram, .log = &e->log};
-    out->troubles = e->own_status.report.troubles;
 }
 
 bool engine_decides_alone(const struct engine *e)

@@ -13,6 +13,7 @@ struct wire; /* cluster/wire/transport.h */
 
 #define ENGINE_TRAILING 5000u
 #define ENGINE_FORGET   4096u
+#define ENGINE_INFLIGHT 512u /* entries that a leader sends beyond those a follower has stored */
 
 struct engine_conf {
     const struct datadir *dir; /* open; outlives the engine */

@@ -57,6 +57,8 @@ struct quorum_read {
     void *owner;            /* the caller's own */
     bool is_catch_up;       /* the caller's own */
     uint64_t refusal_index; /* the caller's own: the index that an error names */
+    const char *refusal;    /* the caller's own: if set, a failure is HTTP 503 with this cause */
+    bool holds_refusal;     /* its client would stay after a quick one: see members/checkup.h */
     bool outlasts_outage;   /* the lack of a leader does not end it before its time limit */
     bool any_state;         /* min_index is all it asks for: it need not be linearizable */
     uint64_t min_index;     /* the store's index that it waits for, too; 0: any */
@@ -64,6 +66,7 @@ struct quorum_read {
     uint32_t timeout_s;
     atomic_bool abandoned; /* any thread: nobody waits for it any more. It is given back soon */
     uint64_t deadline_ns;  /* monotonic; set by engine_read */
+    uint64_t hold_ns;      /* the same: a refusal is held until then */
     uint64_t index;        /* engine: it may run once this is applied */
     uint64_t question;     /* engine: the number of the first one that was put after it came */
     /* May be NULL. Engine thread, before done() with V2_OK: for engine_dump. */

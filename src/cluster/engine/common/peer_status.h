@@ -1,7 +1,7 @@
 /* peer_status: what this member can tell about the others. */
 #pragma once
 
-#include "cluster/wire/member_report.h"
+#include "cluster/engine/common/condition.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,6 +21,7 @@ struct member_status {
     bool awaits_call;     /* it is connected to us, but sends no report until we connect to it */
     bool has_just_called; /* so our call back may be under way */
     uint64_t lag;         /* in log entries, or REPORT_UNKNOWN */
+    bool is_late;         /* judged by its reports; never set for this member itself */
     bool has_report;      /* false: everything in the report is unknown */
     struct member_report report;
 };

@@ -151,6 +151,14 @@ unsigned disk_log_fits(const struct engine_env *env, const struct log_entry *ent
     return i;
 }
 
+bool disk_log_has_margin(const struct disk_log *log)
+{
+    const struct engine_env *env = log->env;
+    size_t most_bytes = num_min(memory_share(env->memory, SHARE_PEER), ENTRIES_BYTES);
+    return log->last_lsn < wal_durable(env->wal) + ENGINE_INFLIGHT / 2 &&
+           wal_pending(env->wal) < most_bytes / 2;
+}
+
 void disk_log_cut(const struct engine_env *env, struct peer_message *m, bool paused)
 {
     uint64_t last = consensus_last_index(env->consensus), prev = m->append.prev_index;

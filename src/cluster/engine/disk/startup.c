@@ -149,7 +149,7 @@ static int start_consensus(const struct startup *s, const struct log_entries *r,
                                   .election_ms = s->env->election_ms,
                                   .heartbeat_ms = s->env->heartbeat_ms,
                                   .install_ms = 10 * 60 * 1000,
-                                  .max_inflight = 512,
+                                  .max_inflight = ENGINE_INFLIGHT,
                                   .seed = rand_u64()};
     struct consensus_boot boot = {.term = r->end.term,
                                   .vote = r->end.vote,

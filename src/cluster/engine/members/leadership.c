@@ -1,10 +1,8 @@
 #include "cluster/engine/members/leadership.h"
 
 #include "base/log.h"
-#include "base/proto/limits.h"
-#include "cluster/engine/members/member_reports.h"
+#include "cluster/engine/common/env.h"
 
-#include <stdio.h>
 #include <time.h>
 
 #define RETRY_MS 20
@@ -115,56 +113,16 @@ void leadership_wait(struct leadership *l)
     pthread_mutex_unlock(&l->lock);
 }
 
-/* ---- without a leader ---- */
-
-/* From lost_ms until the outage begins, or is long. */
-static uint64_t leaderless_timeout_ms(const struct leadership *l)
-{
-    return l->leaderless ? LIMIT_WATCH_LEADERLESS_S * (uint64_t)1000
-                         : 5000 + 2 * (uint64_t)l->env->election_ms;
-}
-
-static enum outage miss_leader(struct leadership *l, uint64_t now)
-{
-    if (consensus_leader(l->env->consensus) != 0) {
-        l->lost_ms = 0;
-        l->leaderless = false;
-        return OUTAGE_NONE;
-    }
-    if (l->lost_ms == 0)
-        l->lost_ms = now;
-    if (now - l->lost_ms < leaderless_timeout_ms(l))
-        return l->leaderless ? OUTAGE_GOES_ON : OUTAGE_NONE;
-    if (l->leaderless) {
-        l->lost_ms = now;
-        return OUTAGE_LONG;
-    }
-    l->leaderless = true;
-    char reason[64];
-    unsigned voters, up = member_reports_voters_up(l->reports, &voters);
-    snprintf(reason, sizeof(reason), "%u of %u members reachable", up, voters);
-    log_warn("leader.missed", LOG_S("reason", reason),
-             LOG_S("effect", "writes fail, watches wait or end, reads may be old"),
-             LOG_S("do", "start the other members, or check the network between them"));
-    return OUTAGE_BEGINS;
-}
-
-enum outage leadership_turn(struct leadership *l, uint64_t appended)
+void leadership_turn(struct leadership *l, uint64_t appended)
 {
     uint64_t now = l->env->now_ms;
     if (atomic_load_explicit(&l->stopping, memory_order_relaxed))
         step_down(l, now);
     else
         look_at_disk(l, appended, now);
-    return miss_leader(l, now);
 }
 
 uint64_t leadership_deadline_ms(const struct leadership *l)
 {
-    uint64_t due = UINT64_MAX;
-    if (l->lost_ms != 0)
-        due = l->lost_ms + leaderless_timeout_ms(l);
-    if (atomic_load(&l->stopping) && leads_others(l) && l->retry_ms < due)
-        due = l->retry_ms;
-    return due;
+    return atomic_load(&l->stopping) && leads_others(l) ? l->retry_ms : UINT64_MAX;
 }

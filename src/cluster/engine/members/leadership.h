@@ -1,5 +1,5 @@
 /* leadership: who leads. A leader hands over when it is stopped, or when its disk holds everybody
- * up; a member that has had no leader for long says so. Engine thread unless said. */
+ * up. Engine thread unless said. */
 #pragma once
 
 #include <pthread.h>
@@ -8,11 +8,9 @@
 #include <stdint.h>
 
 struct engine_env;
-struct member_reports;
 
 struct leadership {
     const struct engine_env *env;
-    struct member_reports *reports;
     atomic_bool stopping; /* any thread sets: this member shall not lead any more */
     pthread_mutex_t lock;
     pthread_cond_t changed;
@@ -26,23 +24,12 @@ struct leadership {
     uint64_t stuck_ms;  /* … since when; 0: it is not behind */
     uint64_t retry_ms;  /* stopping: not before this is leadership offered again, … */
     uint64_t rest_ms;   /* … nor before this because of the disk */
-    uint64_t lost_ms;   /* since when there is no leader, or since OUTAGE_LONG; 0: there is one */
-    bool leaderless;    /* there has been none for longer than leaderless_timeout_ms() */
-};
-
-/* An outage is a time without a leader, once it is so long that what this member knows may be old.
- */
-enum outage {
-    OUTAGE_NONE,
-    OUTAGE_BEGINS, /* in this turn */
-    OUTAGE_GOES_ON,
-    OUTAGE_LONG, /* for one turn, after each LIMIT_WATCH_LEADERLESS_S without a leader */
 };
 
 /* From consensus: LEADER leads; 0: nobody. */
 void leadership_follow(struct leadership *l, uint64_t leader);
 /* Hands over where that is due. APPENDED: the newest record of the log. */
-enum outage leadership_turn(struct leadership *l, uint64_t appended);
+void leadership_turn(struct leadership *l, uint64_t appended);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: not by time. */
 uint64_t leadership_deadline_ms(const struct leadership *l);
 

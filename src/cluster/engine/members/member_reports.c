@@ -4,8 +4,9 @@
 #include "base/num.h"
 
 #define REPORT_MS    500
-#define SILENCE_MS   2000 /* after which a member counts as unreachable */
-#define REPORT_LEVEL 3    /* programs that know this feature level also know reports */
+#define SILENCE_MS   2000  /* after which a member counts as unreachable */
+#define FORGET_MS    10000 /* of silence, after which its report makes nobody late */
+#define REPORT_LEVEL 3     /* programs that know this feature level also know reports */
 
 struct known_peer *member_reports_find(struct member_reports *reports, uint64_t id)
 {
@@ -66,7 +67,8 @@ void member_reports_stream(struct member_reports *reports, uint64_t id, uint32_t
     peer->open = level != 0;
     if (peer->open) {
         peer->level = level;
-        peer->opened_ms = now_ms;
+        peer->opened_ms = peer->called_ms = now_ms;
+        peer->is_uncallable = false;
         peer->has_report = peer->has_report && level >= REPORT_LEVEL;
         peer->lag = REPORT_UNKNOWN;
         peer->has_told_founding = false;
@@ -122,14 +124,16 @@ void member_reports_send(struct member_reports *reports, const struct member_rep
     follow_members(reports, own->applied_index);
     reports->due_ms = UINT64_MAX;
     for (unsigned i = 0; env->memory != NULL && i < reports->n; i++) {
-        const struct known_peer *peer = &reports->peers[i];
+        struct known_peer *peer = &reports->peers[i];
         if (!peer->open)
             continue;
         reports->due_ms = env->now_ms + REPORT_MS;
         if (peer->level >= REPORT_LEVEL) {
             struct frame *frame = frame_new(FRAME_REPORT, env->self, peer->id);
             *frame->report = *own;
-            (void)env_send(env, frame); /* the next one replaces it */
+            if (env_send(env, frame)) /* otherwise the next one replaces it */
+                peer->called_ms = env->now_ms;
+            peer->is_uncallable = env->now_ms >= peer->called_ms + SILENCE_MS;
         } else if (env->now_ms >= peer->heard_ms + REPORT_MS / 2 &&
                    peer->id != consensus_leader(env->consensus)) {
             /* A leader sends heartbeats, and would drop a real question of ours for this one. */
@@ -138,7 +142,44 @@ void member_reports_send(struct member_reports *reports, const struct member_rep
     }
 }
 
+/* ---- progress ---- */
+
+/* The leader's report waits behind its entries on a slow link, so all members count. */
+static uint64_t newest_reported_index(const struct member_reports *reports)
+{
+    uint64_t index = 0;
+    for (const struct known_peer *p = reports->peers; p < reports->peers + reports->n; p++)
+        if (p->has_report && reports->env->now_ms < p->heard_ms + FORGET_MS &&
+            !p->has_other_history && !(p->report.troubles & TROUBLE_OTHER_DATA))
+            index = num_max(index, p->report.applied_index);
+    return index;
+}
+
+/* A pause of this process counts as one second. An index that nobody claims any more was that of
+ * another history, and is forgotten. */
+void member_reports_note_progress(struct member_reports *reports, uint64_t applied_index)
+{
+    const struct engine_env *env = reports->env;
+    if (env->now_ms < reports->progress_due_ms)
+        return;
+    reports->progress_due_ms = (env->now_ms / 1000 + 1) * 1000;
+    uint64_t index = applied_index;
+    if (consensus_role(env->consensus) != CONSENSUS_LEADER)
+        index = num_max(index, newest_reported_index(reports));
+    pthread_mutex_lock(&reports->lock);
+    for (size_t age_s = CONDITION_LATE_S; age_s > 0; age_s--)
+        reports->committed[age_s] = num_min(reports->committed[age_s - 1], index);
+    reports->committed[0] = index;
+    pthread_mutex_unlock(&reports->lock);
+}
+
 /* ---- questions ---- */
+
+bool member_reports_cannot_call(struct member_reports *reports, uint64_t id)
+{
+    const struct known_peer *peer = member_reports_find(reports, id);
+    return peer != NULL && peer->open && peer->is_uncallable;
+}
 
 bool member_reports_understood(struct member_reports *reports, uint64_t id)
 {
@@ -189,20 +230,25 @@ bool member_reports_have_quorum(struct member_reports *reports, uint64_t leader)
     return has_leader && (closed == 0 || 2 * closed < voters);
 }
 
-unsigned member_reports_voters_up(struct member_reports *reports, unsigned *voters)
+struct voter_count member_reports_count_voters(struct member_reports *reports,
+                                               unsigned own_condition)
 {
-    const struct consensus_members *all = &reports->configuration;
-    unsigned up = 0;
-    *voters = 0;
-    for (unsigned i = 0; i < all->n; i++) {
-        if (all->m[i].role != MEMBER_VOTER)
+    struct consensus_members all;
+    struct voter_count count = {0};
+    consensus_members(reports->env->consensus, &all);
+    for (unsigned i = 0; i < all.n; i++) {
+        if (all.m[i].role != MEMBER_VOTER)
             continue;
-        ++*voters;
-        up +=
-            all->m[i].id == reports->env->self ||
-            reach_of(member_reports_find(reports, all->m[i].id), reports->env->now_ms) == MEMBER_UP;
+        count.all++;
+        const struct known_peer *peer = member_reports_find(reports, all.m[i].id);
+        bool is_self = all.m[i].id == reports->env->self;
+        if (!is_self && reach_of(peer, reports->env->now_ms) != MEMBER_UP)
+            continue;
+        count.up++;
+        count.failing += condition_has(is_self ? own_condition : condition_of_report(&peer->report),
+                                       EFFECT_SHOWS_FAILING);
     }
-    return up;
+    return count;
 }
 
 void member_reports_status(struct member_reports *reports, uint64_t id, struct member_status *out)
@@ -229,6 +275,8 @@ void member_reports_status(struct member_reports *reports, uint64_t id, struct m
         out->lag = peer->lag;
         out->has_report = peer->lag != REPORT_UNKNOWN; /* on this stream */
         out->report = peer->report;
+        out->is_late = out->has_report && now_ms >= since_ms + CONDITION_LATE_S * UINT64_C(1000) &&
+                       peer->report.applied_index < reports->committed[CONDITION_LATE_S];
     } else if (peer != NULL) {
         since_ms = peer->heard_ms;
     }

@@ -16,6 +16,8 @@ struct known_peer {
     uint64_t heard_ms; /* its last frame or the end of its stream; at first, when it became known */
     uint64_t up_ms;    /* since when it was heard without a gap */
     uint64_t opened_ms; /* its last stream */
+    uint64_t called_ms; /* when a report to it last found a stream, or opened_ms if that is later */
+    bool is_uncallable; /* no report has found one since, for SILENCE_MS */
     bool has_report;
     struct member_report report; /* stays while it is down: it has to catch up later */
     uint64_t lag;                /* when the report came */
@@ -34,6 +36,9 @@ struct member_reports {
     pthread_mutex_t lock; /* for the rest; the engine thread reads without it */
     struct consensus_members configuration;
     uint64_t newest_index; /* that any member is known to have applied */
+    /* At N: the index that has been known to be committed for N seconds. */
+    uint64_t committed[CONDITION_LATE_S + 1];
+    uint64_t progress_due_ms;
     unsigned n;
     struct known_peer peers[LIMIT_PEER_SENDERS];
 };
@@ -54,6 +59,11 @@ static inline bool member_reports_due(const struct member_reports *reports)
 /* When that is due: follows changes of members, and sends OWN to all. */
 void member_reports_send(struct member_reports *reports, const struct member_report *own);
 
+/* In each turn: keeps `committed` current. APPLIED_INDEX is this member's. */
+void member_reports_note_progress(struct member_reports *reports, uint64_t applied_index);
+
+/* True if the peer calls this member, which has been unable to call back for a while. */
+bool member_reports_cannot_call(struct member_reports *reports, uint64_t id);
 /* True if the peer knows FRAME_REPORT and FRAME_NO_MEMORY. */
 bool member_reports_understood(struct member_reports *reports, uint64_t id);
 /* The member with the least room beside DATA_BYTES, of this one and those that have reported. */
@@ -64,5 +74,12 @@ struct memory_shortage member_reports_least_room(const struct member_reports *re
 bool member_reports_have_quorum(struct member_reports *reports, uint64_t leader);
 /* Any thread. For this member itself, OUT->report must be filled in already. */
 void member_reports_status(struct member_reports *reports, uint64_t id, struct member_status *out);
-/* The number of voters that are up, this member included. */
-unsigned member_reports_voters_up(struct member_reports *reports, unsigned *voters);
+
+struct voter_count {
+    unsigned all, up;
+    unsigned failing; /* of those that are up */
+};
+
+/* This member counts too, with OWN_CONDITION. */
+struct voter_count member_reports_count_voters(struct member_reports *reports,
+                                               unsigned own_condition);

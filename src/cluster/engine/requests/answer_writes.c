@@ -1,7 +1,8 @@
-/* answer_writes: the answers of writes: those that were applied, whose time is up, or that the log
- * has no room for. */
+/* answer_writes: the answers of writes: those that were applied, whose time is up, or that a sick
+ * member refuses. */
 #include "base/num.h"
 #include "cluster/engine/common/env.h"
+#include "cluster/engine/members/checkup.h"
 #include "cluster/engine/requests/writes.h"
 #include "cluster/membership/member_table.h"
 #include "data/codec/command.h"
@@ -35,13 +36,18 @@ void writes_queue_answer(struct writes *w, struct proposal *p)
     mail_queue_add(&w->answers, &p->mail);
 }
 
-void writes_fail(struct writes *w, struct proposal *p, const char *cause)
+static void set_error(struct writes *w, struct proposal *p, const char *cause)
 {
     p->code = V2_RAFT_INTERNAL;
     buf_clear(&p->cause);
     buf_span(&p->cause, span_of(cause));
     p->etcd_index = 0;
     w->failed++;
+}
+
+void writes_fail(struct writes *w, struct proposal *p, const char *cause)
+{
+    set_error(w, p, cause);
     writes_queue_answer(w, p);
 }
 
@@ -96,19 +102,57 @@ void writes_answer_own_removal(struct writes *w)
     mailbox_wake(w->env->box); /* the answers of this turn have gone */
 }
 
+/* Answers P with an error when its time is up. */
+static void fail_later(struct writes *w, struct proposal *p, const char *cause)
+{
+    if (w->n_refusals >= LIMIT_ENGINE_MAIL) {
+        writes_fail(w, p, cause);
+        return;
+    }
+    set_error(w, p, cause);
+    mail_queue_add(&w->refusals, &p->mail);
+    w->n_refusals++;
+}
+
+static uint64_t next_refusal_ns(const struct writes *w)
+{
+    struct mail *first = w->refusals.first;
+    return first != NULL ? CP_CONTAINER_OF(first, struct proposal, mail)->deadline_ns : UINT64_MAX;
+}
+
+static void release_refusals(struct writes *w, uint64_t until_ns)
+{
+    for (; w->n_refusals > 0 && next_refusal_ns(w) <= until_ns; w->n_refusals--)
+        writes_queue_answer(w, writes_dequeue(&w->refusals));
+}
+
+static void refuse(struct writes *w, struct proposal *p, const char *cause)
+{
+    if (p->holds_refusal && checkup_holds_refusals(w->checkup))
+        fail_later(w, p, cause);
+    else
+        writes_fail(w, p, cause);
+}
+
 static void fail_without_room(struct writes *w, struct proposal *p, const char *begin, int trouble)
 {
     struct buf cause = {0};
     const char *advice = disk_advice(trouble);
     buf_printf(&cause, "%s%s%s%s", begin, err_text(trouble), advice != NULL ? "; " : "",
                advice != NULL ? advice : "");
-    writes_fail(w, p, buf_cstr(&cause));
+    refuse(w, p, buf_cstr(&cause));
     buf_fini(&cause);
 }
 
-void writes_fail_no_room(struct writes *w, struct proposal *p, int trouble)
+void writes_refuse(struct writes *w, struct proposal *p)
 {
-    fail_without_room(w, p, CAUSE_NO_ROOM, trouble);
+    int trouble = atomic_load(&w->env->log_trouble);
+    if (checkup_condition(w->checkup) & AILMENT_OTHER_DATA)
+        refuse(w, p, CAUSE_NO_LEADER);
+    else if (trouble != 0)
+        fail_without_room(w, p, CAUSE_NO_ROOM, trouble);
+    else /* no client knows a refusal for a late member, but all leave a silent one */
+        fail_later(w, p, CAUSE_TIMEOUT);
 }
 
 void writes_fail_queue(struct writes *w, struct mail_queue *q, const char *cause)
@@ -122,6 +166,7 @@ void writes_fail_all(struct writes *w, const char *cause)
     struct proposal *p;
     while ((p = pending_writes_expired(&w->waiting, UINT64_MAX - 1)) != NULL)
         writes_fail(w, p, cause);
+    release_refusals(w, UINT64_MAX);
     writes_fail_queue(w, &w->postponed, cause);
     while ((p = writes_dequeue(&w->removals)) != NULL) {
         writes_fail(w, p, cause);
@@ -133,7 +178,7 @@ void writes_fail_all(struct writes *w, const char *cause)
  * nobody knows when there will be any. */
 static uint64_t room_lead_ns(const struct writes *w)
 {
-    if (atomic_load(&w->env->log_trouble) == 0)
+    if (atomic_load(&w->env->log_trouble) == 0 || checkup_takes_writes(w->checkup))
         return 0;
     return env_write_timeout_ns(w->env) - ROOM_PATIENCE_NS;
 }
@@ -148,6 +193,7 @@ void writes_fail_overdue(struct writes *w)
         fail_without_room(w, p, CAUSE_IS_WAITING, trouble);
     while ((p = pending_writes_expired(&w->waiting, now_ns)) != NULL)
         writes_fail(w, p, is_removal(p) ? CAUSE_TIMEOUT KEEP_RUNNING : CAUSE_TIMEOUT);
+    release_refusals(w, now_ns);
 }
 
 uint64_t writes_overdue_ns(struct writes *w)
@@ -156,5 +202,5 @@ uint64_t writes_overdue_ns(struct writes *w)
     uint64_t due = deadline == UINT64_MAX || deadline < lead ? deadline : deadline - lead;
     for (struct mail *m = w->removals.first; m != NULL; m = m->next)
         due = num_min(due, CP_CONTAINER_OF(m, struct proposal, mail)->deadline_ns);
-    return due;
+    return num_min(due, next_refusal_ns(w));
 }

@@ -303,17 +303,26 @@ void quorum_reads_turn(struct quorum_reads *q)
         ask_leader(q);
 }
 
-/* Fails the reads that cannot wait any longer, and plans the next look at the others. */
-static void fail_overdue(struct quorum_reads *q, bool is_outage, const char *cause)
+static bool is_refused(const struct quorum_read *r, const struct read_refusal *refusal,
+                       uint64_t now_ns)
+{
+    if (refusal == NULL || (refusal->spares_watches && r->outlasts_outage))
+        return false;
+    return !refusal->is_held || !r->holds_refusal || now_ns >= r->hold_ns;
+}
+
+/* Fails the reads that cannot wait any longer, and plans the next look at the others. REFUSAL may
+ * be NULL. */
+static void fail_overdue(struct quorum_reads *q, const struct read_refusal *refusal)
 {
     struct mail_queue *queues[] = {&q->ready, &q->asked, &q->fresh, &q->behind};
     q->look_ns = UINT64_MAX;
     for (size_t i = 0; i < CP_COUNT(queues); i++) {
         struct mail_queue all = mail_queue_take_all(queues[i]);
         for (struct quorum_read *r; (r = queue_take(&all)) != NULL;) {
-            if ((is_outage && !r->outlasts_outage) || r->deadline_ns <= q->env->now_ns ||
+            if (is_refused(r, refusal, q->env->now_ns) || r->deadline_ns <= q->env->now_ns ||
                 atomic_load(&r->abandoned)) {
-                give_back(r, V2_RAFT_INTERNAL, cause);
+                give_back(r, V2_RAFT_INTERNAL, refusal != NULL ? refusal->cause : CAUSE_TIMEOUT);
                 continue;
             }
             plan_look(q, r);
@@ -351,12 +360,12 @@ void quorum_reads_finish(struct quorum_reads *q, uint64_t applied_index, uint64_
     }
     finish_behind(q, store_index);
     if (q->env->now_ns >= q->look_ns)
-        fail_overdue(q, false, CAUSE_TIMEOUT);
+        fail_overdue(q, NULL);
 }
 
-void quorum_reads_fail_for_outage(struct quorum_reads *q, const char *cause)
+void quorum_reads_refuse(struct quorum_reads *q, const struct read_refusal *refusal)
 {
-    fail_overdue(q, true, cause);
+    fail_overdue(q, refusal);
 }
 
 void quorum_reads_fail(struct quorum_reads *q, const char *cause)

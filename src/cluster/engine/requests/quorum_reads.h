@@ -55,7 +55,14 @@ void quorum_reads_turn(struct quorum_reads *q);
 void quorum_reads_finish(struct quorum_reads *q, uint64_t applied_index, uint64_t store_index);
 /* Gives all back with an error. */
 void quorum_reads_fail(struct quorum_reads *q, const char *cause);
-/* There has been no leader for long: fails all but those that outlast an outage. */
-void quorum_reads_fail_for_outage(struct quorum_reads *q, const char *cause);
+
+struct read_refusal {
+    const char *cause;
+    bool is_held;        /* for the reads with `holds_refusal` */
+    bool spares_watches; /* the reads with `outlasts_outage` */
+};
+
+/* Call it in each turn in which this member can serve no such reads. */
+void quorum_reads_refuse(struct quorum_reads *q, const struct read_refusal *refusal);
 /* When there is something to do by time, monotonic ms; UINT64_MAX: never. */
 uint64_t quorum_reads_deadline_ms(const struct quorum_reads *q);

@@ -14,7 +14,7 @@ static void open_watch(struct hub *hub, const struct watch_begin *now, struct wa
     w->oldest = hub_oldest(hub);
     w->past = hub_newest_past(hub);
     w->code = V2_OK;
-    if (now->loading || (now->leaderless && !w->subscription.outlasts_outage))
+    if (now->loading || (now->is_outage && !w->subscription.outlasts_outage))
         w->code = V2_RAFT_INTERNAL;
     else if (w->subscription.after + 1 < w->oldest)
         w->code = V2_EVENT_INDEX_CLEARED;

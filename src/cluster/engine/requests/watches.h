@@ -12,7 +12,7 @@ struct store;
 struct watch_begin {
     uint64_t etcd_index, raft_index, raft_term;
     struct store *store;
-    bool leaderless; /* there has been no leader for long: it is refused, unless it outlasts that */
+    bool is_outage;  /* it is refused, unless it outlasts that */
     bool loading;    /* there is no tree: it is refused */
     bool last_turn;  /* nobody may wait for the next one */
 };
@@ -22,7 +22,7 @@ struct watch_begin {
 unsigned watches_serve(struct mail_queue *waiting, struct hub *hub, const struct watch_begin *now);
 /* Ends all, because this member cannot tell them of changes. */
 void watches_end(struct hub *hub);
-/* There has been no leader for long: ends all but those that outlast an outage. */
+/* Ends all but those that outlast an outage. */
 void watches_end_for_outage(struct hub *hub);
 /* Ends S: events that it should have seen are lost. */
 void watches_lose(struct subscription *s);

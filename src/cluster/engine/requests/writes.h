@@ -11,11 +11,13 @@
 #include "cluster/wire/frame.h"
 
 struct admission;
+struct checkup;
 struct command;
 struct engine_env;
 struct proposal;
 
-#define CAUSE_TIMEOUT "etcdserver: request timed out"
+#define CAUSE_TIMEOUT   "etcdserver: request timed out"
+#define CAUSE_NO_LEADER "etcdserver: no leader"
 
 /* Where a command of the batch comes from. */
 struct ticket {
@@ -47,11 +49,14 @@ struct forwarding {
 struct writes {
     const struct engine_env *env;
     struct admission *admission;
+    const struct checkup *checkup;
     struct pending_writes waiting; /* submitted or kept, and not answered yet */
     struct batch batch;            /* commands of this turn, and those that could not go yet */
     struct forwarding forwarding;
     struct mail_queue postponed; /* postponed_writes.c */
     struct mail_queue removals;  /* applied, but their subjects may still have a vote */
+    struct mail_queue refusals;  /* they have their errors, and are held until their deadlines */
+    size_t n_refusals;
     struct mail_queue answers;   /* of this turn, given after the publish */
     size_t answered;             /* in the last turn that had answers */
     uint64_t failed;             /* since the start */
@@ -116,8 +121,9 @@ void writes_hold_removal(struct writes *w, struct proposal *p);
 void writes_answer_removals(struct writes *w, bool has_left);
 /* Answers P with an error of the cluster, index 0. */
 void writes_fail(struct writes *w, struct proposal *p, const char *cause);
-/* Refuses P, which is not in the log: there is no room for it, and TROUBLE says why. */
-void writes_fail_no_room(struct writes *w, struct proposal *p, int trouble);
+/* Refuses P because checkup_takes_writes is false. P is never proposed, even if the member recovers
+ * while it holds the refusal, because the client may have repeated the write elsewhere by then. */
+void writes_refuse(struct writes *w, struct proposal *p);
 /* This member was removed: whoever asked it for that gets an answer, for the entry may never reach
  * it. */
 void writes_answer_own_removal(struct writes *w);
