@@ -116,6 +116,10 @@ const struct ctl_command keys_commands[] = {
     {"ls", "list the keys in a directory", "[key]",
      "Without a key, lists /. Names that begin with _ are hidden.", DEFS(ls_defs), READS_KEY,
      .run = ls_run, .examples = {"ls /app", "ls -r -l /app"}},
+    {"du", "show which keys take the most memory", "[key]",
+     "Lists a directory, by default /, and its entries, the largest first.\n"
+     "   Each figure covers all keys below, also hidden ones, but not their key history.",
+     .takes = 1, .surplus = SURPLUS_REFUSED, .run = du_run, .examples = {"du", "du /app | head"}},
     {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), CHANGES_KEY(.action = "delete"),
      .prints_event = true, .examples = {"rm /motd", "rm -r /app"}},
     {"mk", "create a key, and fail if it exists", "<key> <value>",

@@ -127,12 +127,14 @@ enum admission_verdict admission_judge(struct admission *a, struct blob *command
         why->needed_bytes = data_bytes;
     } else if (lacks_room) {
         a->refused++;
-        log_seldom(LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),
-                   LOG_U("data_bytes", why->data_bytes),
-                   LOG_U("data_limit_bytes", why->data_limit_bytes),
-                   LOG_U("needs_bytes", why->needed_bytes),
-                   LOG_S("effect", "writes that add data are refused"),
-                   LOG_S("do", "delete keys, or raise --max-memory of that member"));
+        log_seldom(
+            LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),
+            LOG_U("data_bytes", why->data_bytes), LOG_U("data_limit_bytes", why->data_limit_bytes),
+            LOG_U("needs_bytes", why->needed_bytes),
+            LOG_S("effect", "writes that add data are refused"),
+            LOG_S(
+                "do",
+                "delete keys (copse du finds the largest), or raise --max-memory of that member"));
         return ADMISSION_REFUSE;
     }
     /* Whether it fits depends on the writes before it. */
