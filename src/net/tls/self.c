@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/durable_file.h"
+#include "net/tls/expiry.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -75,8 +76,25 @@ static int fill(gnutls_x509_crt_t crt, gnutls_x509_privkey_t key, const char *co
     return rc < 0 ? rc : gnutls_x509_crt_sign2(crt, crt, key, GNUTLS_DIG_SHA256, 0);
 }
 
+static int read_key(const char *dir, gnutls_x509_privkey_t key)
+{
+    char path[PATH_MAX];
+    gnutls_datum_t pem;
+
+    snprintf(path, sizeof(path), "%s/key.pem", dir);
+
+    int rc = gnutls_load_file(path, &pem);
+
+    if (rc < 0)
+        return rc;
+    rc = gnutls_x509_privkey_import2(key, &pem, GNUTLS_X509_FMT_PEM, NULL, GNUTLS_PKCS_PLAIN);
+    gnutls_memset(pem.data, 0, pem.size);
+    gnutls_free(pem.data);
+    return rc;
+}
+
 static int make(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
-                struct err *e)
+                bool keeps_key, struct err *e)
 {
     gnutls_x509_privkey_t key;
     gnutls_x509_crt_t crt;
@@ -90,14 +108,17 @@ static int make(const char *dir, const char *const *hosts, unsigned n_hosts, uns
         gnutls_x509_privkey_deinit(key);
         return trouble(e, rc);
     }
-    rc = gnutls_x509_privkey_generate(key, GNUTLS_PK_EC,
-                                      GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0);
+    if (keeps_key)
+        rc = read_key(dir, key);
+    else
+        rc = gnutls_x509_privkey_generate(key, GNUTLS_PK_EC,
+                                          GNUTLS_CURVE_TO_BITS(GNUTLS_ECC_CURVE_SECP256R1), 0);
     rc = rc < 0 ? rc : fill(crt, key, hosts, n_hosts, years);
     rc = rc < 0 ? rc : gnutls_x509_privkey_export2(key, GNUTLS_X509_FMT_PEM, &key_pem);
     rc = rc < 0 ? rc : gnutls_x509_crt_export2(crt, GNUTLS_X509_FMT_PEM, &crt_pem);
     if (rc < 0)
         rc = trouble(e, rc);
-    else
+    else if (!keeps_key)
         rc = write_file(dir, "key.pem", &key_pem, 0600, e);
     if (rc == 0)
         rc = write_file(dir, "cert.pem", &crt_pem, 0644, e);
@@ -110,31 +131,39 @@ static int make(const char *dir, const char *const *hosts, unsigned n_hosts, uns
     return rc;
 }
 
-/* A certificate that can still be used is in DIR. */
-static bool is_there(const char *dir)
+/* The times are 0 unless DIR has a key and a certificate. */
+static struct tls_expiry read_expiry(const char *dir)
 {
     char path[PATH_MAX];
     gnutls_datum_t pem;
-    gnutls_x509_crt_t crt;
-    bool good = false;
+    struct certificates chain;
+    struct tls_expiry expiry = {0};
 
     snprintf(path, sizeof(path), "%s/key.pem", dir);
     if (access(path, R_OK) < 0)
-        return false;
+        return expiry;
     snprintf(path, sizeof(path), "%s/cert.pem", dir);
     if (gnutls_load_file(path, &pem) < 0)
-        return false;
-    if (gnutls_x509_crt_init(&crt) == 0) {
-        good = gnutls_x509_crt_import(crt, &pem, GNUTLS_X509_FMT_PEM) == 0 &&
-               gnutls_x509_crt_get_expiration_time(crt) > clock_wall_ns(&clock_system) / NS_PER_S;
-        gnutls_x509_crt_deinit(crt);
-    }
+        return expiry;
+    if (expiry_read_certificates(&chain, &pem) >= 0)
+        expiry = expiry_of_chain(chain);
+    expiry_free_certificates(&chain);
     gnutls_free(pem.data);
-    return good;
+    return expiry;
 }
 
 int tls_self_signed(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
                     struct err *e)
 {
-    return is_there(dir) ? 0 : make(dir, hosts, n_hosts, years, e);
+    if (read_expiry(dir).end_s > clock_wall_ns(&clock_system) / NS_PER_S)
+        return 0;
+    return make(dir, hosts, n_hosts, years, false, e);
+}
+
+int tls_self_renew(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
+                   struct err *e)
+{
+    if (read_expiry(dir).due_s > clock_wall_ns(&clock_system) / NS_PER_S)
+        return 0;
+    return make(dir, hosts, n_hosts, years, true, e);
 }

@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "net/tls/crl.h"
+#include "net/tls/expiry.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -11,8 +12,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
-
-#define CHAIN_MAX 16 /* certificates in a certificate file */
 
 int set_read_file(const char *path, gnutls_datum_t *out, struct err *e)
 {
@@ -77,13 +76,10 @@ static int refuse_key(struct err *e, const char *path, const char *pem, int code
     return err_set(e, ERR_MALFORMED, "%s: %s; give the file with the private key", path, found);
 }
 
-/* When the first of the chain expires. */
-static int read_expiry(struct tls_set *s, const char *path, const gnutls_datum_t *pem,
-                       struct err *e)
+static int read_chain(struct tls_set *s, const char *path, const gnutls_datum_t *pem,
+                      struct certificates *chain, struct err *e)
 {
-    gnutls_x509_crt_t chain[CHAIN_MAX];
-    unsigned n = CHAIN_MAX;
-    int rc = gnutls_x509_crt_list_import(chain, &n, pem, GNUTLS_X509_FMT_PEM, 0);
+    int rc = expiry_read_certificates(chain, pem);
 
     if (rc < 0 && strstr((const char *)pem->data, "BEGIN CERTIFICATE-----") == NULL &&
         strstr((const char *)pem->data, "PRIVATE KEY-----") != NULL)
@@ -92,18 +88,15 @@ static int read_expiry(struct tls_set *s, const char *path, const gnutls_datum_t
                        path);
     if (rc < 0)
         return refuse(e, path, rc);
-    s->not_after = INT64_MAX;
-    for (unsigned i = 0; i < n; i++) {
-        int64_t at = gnutls_x509_crt_get_expiration_time(chain[i]);
-
-        if (at < s->not_after)
-            s->not_after = at;
-        gnutls_x509_crt_deinit(chain[i]);
-    }
+    s->expiry[TLS_CERT] = expiry_of_chain(*chain);
+    for (unsigned i = 0; i < chain->n; i++)
+        if (!gnutls_x509_crt_check_key_purpose(chain->items[i], GNUTLS_KP_TLS_WWW_CLIENT, 0))
+            s->lacks_client_auth = true;
     return 0;
 }
 
-static int read_identity(struct tls_set *s, const struct tls_conf *conf, struct err *e)
+static int read_identity(struct tls_set *s, const struct tls_conf *conf, struct certificates *chain,
+                         struct err *e)
 {
     gnutls_datum_t cert, key;
     int rc = set_read_file(conf->cert_file, &cert, e);
@@ -113,7 +106,7 @@ static int read_identity(struct tls_set *s, const struct tls_conf *conf, struct 
     rc = set_read_file(conf->key_file, &key, e);
     if (rc < 0)
         goto free_cert;
-    rc = read_expiry(s, conf->cert_file, &cert, e);
+    rc = read_chain(s, conf->cert_file, &cert, chain, e);
     if (rc < 0)
         goto free_key;
     rc = gnutls_certificate_set_x509_key_mem2(s->credentials, &cert, &key, GNUTLS_X509_FMT_PEM,
@@ -165,8 +158,10 @@ static int add_revoked(struct tls_set *s, gnutls_x509_trust_list_t list, const c
     return taken == (int)crl.n ? 0 : err_set(e, -ENOMEM, "tls: out of memory");
 }
 
-static int read_authorities(struct tls_set *s, const struct tls_conf *conf, struct err *e)
+static int read_authorities(struct tls_set *s, const struct tls_conf *conf,
+                            struct certificates chain, struct err *e)
 {
+    struct certificates authorities;
     gnutls_x509_trust_list_t list;
     gnutls_datum_t file;
 
@@ -181,8 +176,12 @@ static int read_authorities(struct tls_set *s, const struct tls_conf *conf, stru
         gnutls_free(file.data);
         return err_set(e, -ENOMEM, "tls: out of memory");
     }
-    rc = gnutls_x509_trust_list_add_trust_mem(list, &file, NULL, GNUTLS_X509_FMT_PEM,
-                                              GNUTLS_TL_USE_IN_TLS, 0);
+    rc = expiry_read_certificates(&authorities, &file);
+    s->expiry[TLS_CA] = expiry_of_authorities(authorities, chain);
+    expiry_free_certificates(&authorities);
+    if (rc >= 0)
+        rc = gnutls_x509_trust_list_add_trust_mem(list, &file, NULL, GNUTLS_X509_FMT_PEM,
+                                                  GNUTLS_TL_USE_IN_TLS, 0);
     if (rc > 0)
         keep_copy(s, TLS_CA, conf->ca_file, &file);
     gnutls_free(file.data);
@@ -211,10 +210,12 @@ int set_read(struct tls_set **out, const struct tls_conf *conf, struct err *e)
         return err_set(e, -ENOMEM, "tls: out of memory");
     }
 
-    int rc = read_identity(s, conf, e);
+    struct certificates chain = {0};
+    int rc = read_identity(s, conf, &chain, e);
 
     if (rc == 0)
-        rc = read_authorities(s, conf, e);
+        rc = read_authorities(s, conf, chain, e);
+    expiry_free_certificates(&chain);
     if (rc < 0) {
         set_unref(s);
         return rc;

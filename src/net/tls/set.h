@@ -13,7 +13,8 @@ struct tls_set {
     atomic_uint refs;
     gnutls_certificate_credentials_t credentials;
     bool has_authorities;
-    int64_t not_after;
+    bool lacks_client_auth; /* a server would refuse the certificate from a client */
+    struct tls_expiry expiry[TLS_FILES]; /* the times of TLS_CERT and TLS_CA */
     struct {
         int fd; /* of a file without a name that holds the bytes; -1: none */
         char path[32];

@@ -67,34 +67,43 @@ void tls_let_go(struct tls_set *s)
     set_unref(s);
 }
 
-int64_t tls_not_after(struct tls *t)
+struct tls_expiry tls_expiry(struct tls *t, enum tls_file which)
 {
     struct tls_set *s = tls_current(t);
-    int64_t at = s->not_after;
+    struct tls_expiry expiry = s->expiry[which];
 
     set_unref(s);
-    return at;
+    expiry.file = path_of(t, which);
+    expiry.remedy = which == TLS_CERT && t->conf.remedy != NULL ? t->conf.remedy : TLS_REMEDY;
+    return expiry;
 }
 
 /* How near the end is: 1 for a month, 2 for a week, 3 for over. */
 static unsigned soon(int64_t left_s)
 {
-    return left_s < 0 ? 3 : left_s < 7 * DAY_S ? 2 : left_s < 30 * DAY_S ? 1 : 0;
+    return left_s < 0 ? 3 : left_s < 7 * DAY_S ? 2 : left_s < TLS_RENEWAL_DAYS * DAY_S ? 1 : 0;
+}
+
+static void warn_of_file(struct tls *t, enum tls_file which)
+{
+    struct tls_expiry expiry = tls_expiry(t, which);
+    int64_t left_s = expiry.end_s - clock_wall_ns(&clock_system) / NS_PER_S;
+    unsigned now = soon(left_s);
+
+    if (now > t->warned[which] && now == 3)
+        log_error("tls.expired", LOG_S("side", t->conf.side), LOG_S("file", expiry.file),
+                  LOG_S("do", expiry.remedy));
+    else if (now > t->warned[which])
+        log_warn("tls.expires", LOG_S("side", t->conf.side), LOG_S("file", expiry.file),
+                 LOG_I("days", left_s / DAY_S), LOG_S("do", expiry.remedy));
+    t->warned[which] = now;
 }
 
 static void warn_of_expiry(struct tls *t)
 {
-    int64_t left_s = tls_not_after(t) - clock_wall_ns(&clock_system) / NS_PER_S;
-    unsigned now = soon(left_s);
-
-    if (now > t->warned && now == 3)
-        log_error("tls.expired", LOG_S("side", t->conf.side), LOG_S("file", t->conf.cert_file),
-                  LOG_S("do", "replace the certificate; no restart is needed"));
-    else if (now > t->warned)
-        log_warn("tls.expires", LOG_S("side", t->conf.side), LOG_S("file", t->conf.cert_file),
-                 LOG_I("days", left_s / DAY_S),
-                 LOG_S("do", "replace the certificate; no restart is needed"));
-    t->warned = now;
+    warn_of_file(t, TLS_CERT);
+    if (t->conf.ca_file[0] != '\0')
+        warn_of_file(t, TLS_CA);
 }
 
 static int read_now(struct tls *t, struct err *e)
@@ -108,6 +117,12 @@ static int read_now(struct tls *t, struct err *e)
 
     if (rc < 0)
         return rc;
+    /* Only a member with a CA asks its callers for a certificate. The others are set up alike. */
+    if (t->conf.calls_peers && fresh->has_authorities && fresh->lacks_client_auth)
+        log_warn("tls.no_client_auth", LOG_S("file", t->conf.cert_file),
+                 LOG_S("effect", "the other members will refuse new connections from this one"),
+                 LOG_S("do", "before you restart any member, replace the certificate with one "
+                             "whose extended key usage includes clientAuth"));
     pthread_mutex_lock(&t->lock);
     old = t->set;
     t->set = fresh;
@@ -127,7 +142,7 @@ void tls_refresh(struct tls *t, bool anyway)
         if (read_now(t, &e) == 0) {
             t->trouble[0] = '\0';
             log_info("tls.reloaded", LOG_S("side", t->conf.side),
-                     LOG_I("not_after", tls_not_after(t)));
+                     LOG_I("not_after", tls_expiry(t, TLS_CERT).end_s));
         } else if (anyway || strcmp(t->trouble, e.text) != 0) {
             memcpy(t->trouble, e.text, sizeof(t->trouble));
             log_error("tls.reload", LOG_S("side", t->conf.side), LOG_S("error", e.text),
@@ -161,7 +176,9 @@ int tls_new(struct tls **out, const struct tls_conf *conf, struct err *e)
                                 .allowed_host = mem_strdup(conf->allowed_host),
                                 .cipher_suites = mem_strdup(conf->cipher_suites),
                                 .min_version = mem_strdup(conf->min_version),
-                                .max_version = mem_strdup(conf->max_version)};
+                                .max_version = mem_strdup(conf->max_version),
+                                .calls_peers = conf->calls_peers,
+                                .remedy = conf->remedy};
     pthread_mutex_init(&t->lock, NULL);
 
     int rc = set_priority(t, e);

@@ -27,6 +27,19 @@ struct tls_conf {
     const char *allowed_host; /* given: and it must be for one of these hosts */
     const char *cipher_suites;             /* as --cipher-suites */
     const char *min_version, *max_version; /* "TLS1.2", "TLS1.3", or "" for any of both */
+    bool calls_peers;   /* the certificate is also shown to the members that this one calls */
+    const char *remedy; /* a constant that says how to renew the certificate; NULL: TLS_REMEDY */
+};
+
+#define TLS_REMEDY       "Replace the file. No restart is needed."
+#define TLS_RENEWAL_DAYS 30
+
+/* Of one file. The times are in seconds since 1970, and the texts last until tls_free. */
+struct tls_expiry {
+    int64_t end_s;
+    /* TLS_RENEWAL_DAYS before a certificate's end, or a third of its life if that is less. */
+    int64_t due_s;
+    const char *file, *remedy;
 };
 
 /* Reads the files; the error names the one that is wrong and why. */
@@ -37,8 +50,6 @@ void tls_free(struct tls *t);
 /* Reads the files again if one has changed, or in any case. What is wrong is logged once, and what
  * was there before stays in use. Warns of certificates that are about to expire. One thread. */
 void tls_refresh(struct tls *t, bool anyway);
-/* The earliest expiry in the certificate file, in seconds since 1970. Any thread. */
-int64_t tls_not_after(struct tls *t);
 /* Whether a client's certificate was refused within the last seconds. Any thread. */
 bool tls_refuses_lately(struct tls *t);
 
@@ -49,6 +60,11 @@ struct tls_set *tls_hold(struct tls *t);
 void tls_let_go(struct tls_set *s);
 /* "" for what is not wanted. */
 const char *tls_path(const struct tls_set *s, enum tls_file which);
+
+/* WHICH is TLS_CERT or TLS_CA. Without such a file, `file` is "". Any thread. */
+struct tls_expiry tls_expiry(struct tls *t, enum tls_file which);
+/* Takes each time of OTHER that is earlier. */
+void tls_expiry_limit(struct tls_expiry *expiry, struct tls_expiry other);
 
 /* What a visit asks of its owner, and tells it, while gnutls runs. */
 struct tls_visit_ops {
@@ -106,3 +122,6 @@ int tls_priority(char out[TLS_PRIORITY_BYTES], const struct tls_conf *conf,
 #define TLS_SELF_YEARS_MAX 100
 int tls_self_signed(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
                     struct err *e) CP_MUST_CHECK;
+/* Renews that certificate if it is due. The key stays, so the files still match after a failure. */
+int tls_self_renew(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
+                   struct err *e) CP_MUST_CHECK;

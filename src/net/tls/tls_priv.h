@@ -18,7 +18,7 @@ struct tls {
     /* tls_refresh only. */
     struct stat seen[TLS_FILES]; /* of the files before they were read last */
     char trouble[ERR_TEXT_BYTES];
-    unsigned warned; /* of the expiry: see soon() */
+    unsigned warned[TLS_FILES]; /* of the expiry: see soon() */
 
     /* Any thread: refusals are logged at most once a second. */
     atomic_int_fast64_t refusal_s;

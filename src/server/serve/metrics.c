@@ -2,8 +2,10 @@
  * clients do. Its api never writes or watches, so it needs no turns of the engine. */
 #include "server/serve/metrics.h"
 
+#include "base/clock.h"
 #include "base/descriptors.h"
 #include "base/metric.h"
+#include "base/proto/url.h"
 #include "server/serve/process.h"
 #include "server/serve/version.h"
 
@@ -18,9 +20,28 @@ static void add_expiry(const struct secure *s, struct buf *out)
     metric_head(out, name, "gauge",
                 "When the first certificate in the file of a side expires, since 1970.");
     if (s->clients != NULL)
-        metric_u64(out, name, "side=\"client\"", (uint64_t)tls_not_after(s->clients));
+        metric_u64(out, name, "side=\"client\"", (uint64_t)tls_expiry(s->clients, TLS_CERT).end_s);
     if (s->peers != NULL)
-        metric_u64(out, name, "side=\"peer\"", (uint64_t)tls_not_after(s->peers));
+        metric_u64(out, name, "side=\"peer\"", (uint64_t)tls_expiry(s->peers, TLS_CERT).end_s);
+}
+
+static void add_renewals(const struct secure *s, struct buf *out)
+{
+    static const char name[] = "copse_tls_renewal_due";
+    struct secure_expiries list = secure_expiries(s);
+    int64_t now_s = clock_wall_ns(&clock_system) / NS_PER_S;
+    metric_head(out, name, "gauge",
+                "1 if a certificate or CA in this file has expired, or will soon.");
+    if (list.n == 0)
+        metric_u64(out, name, NULL, 0);
+    for (unsigned i = 0; i < list.n; i++) {
+        struct buf label = {0};
+        buf_lit(&label, "file=\"");
+        url_escape_path(&label, span_of(list.files[i].file)); /* a label cannot hold all bytes */
+        buf_char(&label, '"');
+        metric_u64(out, name, buf_cstr(&label), now_s >= list.files[i].due_s);
+        buf_fini(&label);
+    }
 }
 
 void metrics_add_process(void *secure, struct buf *out)
@@ -29,6 +50,7 @@ void metrics_add_process(void *secure, struct buf *out)
     metric_u64(out, "copse_build_info", "version=\"" COPSE_VERSION "\"", 1);
     process_metrics(out);
     add_expiry(secure, out);
+    add_renewals(secure, out);
 }
 
 void metrics_add(void *metrics, struct buf *out)

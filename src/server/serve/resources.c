@@ -80,16 +80,6 @@ static uint64_t disk_free_bytes(const char *path)
     return statvfs(path, &fs) == 0 ? (uint64_t)fs.f_bavail * fs.f_frsize : REPORT_UNKNOWN;
 }
 
-static int64_t certificate_end_s(const struct secure *secure)
-{
-    struct tls *const all[] = {secure->clients, secure->peers, secure->calls};
-    int64_t end_s = 0;
-    for (size_t i = 0; i < CP_COUNT(all); i++)
-        if (all[i] != NULL && (end_s == 0 || tls_not_after(all[i]) < end_s))
-            end_s = tls_not_after(all[i]);
-    return end_s;
-}
-
 static bool is_far_above(uint64_t bytes, uint64_t base_bytes)
 {
     return bytes > base_bytes + num_max(base_bytes / 4, TRIM_GROWTH_BYTES);
@@ -121,7 +111,8 @@ static uint64_t measure_memory(struct resources *r, const struct engine_figures 
         log_seldom(LOG_WARN, "memory.exhausted", LOG_U("resident_bytes", bytes),
                    LOG_U("limit_bytes", r->memory.limit_bytes),
                    LOG_S("effect", "writes that add data are refused"),
-                   LOG_S("do", "delete keys, close connections, or raise --max-memory"));
+                   LOG_S("do", "delete keys (copse du finds the largest), close connections, or "
+                               "raise --max-memory"));
     return bytes;
 }
 
@@ -133,7 +124,7 @@ uint64_t resources_measure(struct resources *r, struct engine *engine, const str
     uint64_t resident_bytes = measure_memory(r, &figures);
     engine_measured(engine, resident_bytes > 0 ? resident_bytes : REPORT_UNKNOWN,
                     num_min(disk_free_bytes(dir->wal), disk_free_bytes(dir->snap)),
-                    certificate_end_s(secure));
+                    secure_first_expiry(secure).end_s);
     if (clock_mono_ms() >= r->files_ms) {
         r->files_ms = clock_mono_ms() + FILES_MS;
         engine_check_files(engine);

@@ -1,6 +1,7 @@
 #include "server/serve/secure.h"
 
 #include "base/buf.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
@@ -15,6 +16,13 @@ static bool has_https(const struct url_list *list)
         if (list->tls[i])
             return true;
     return false;
+}
+
+/* A certificate that others may have pinned is never replaced while it works. Peers pin one by
+ * having it in their CA file. */
+static bool renews_itself(const struct options *o, bool for_peers)
+{
+    return for_peers && o->peer_tls.ca_file[0] == '\0';
 }
 
 /* For the hosts that are listened on, and for who connects from this machine. */
@@ -33,7 +41,14 @@ static int make_certificate(const char *dir, const struct options *o, const stru
         disk_advise(e);
         return options_blame_data_dir(o, e);
     }
-    return tls_self_signed(dir, hosts, n, o->self_signed_years, e);
+    int rv = tls_self_signed(dir, hosts, n, o->self_signed_years, e);
+    struct err why;
+    /* The old certificate still works, so a full disk must not prevent the start. */
+    if (rv == 0 && renews_itself(o, urls == &o->listen_peer) &&
+        tls_self_renew(dir, hosts, n, o->self_signed_years, &why) != 0)
+        log_warn("tls.not_renewed", LOG_S("error", why.text),
+                 LOG_S("do", "correct that, and restart the member"));
+    return rv;
 }
 
 /* DATA-DIR/fixtures/NAME/FILE. */
@@ -59,6 +74,13 @@ static int open_side(struct tls **out, const struct options *o, const struct opt
                             .cipher_suites = o->cipher_suites,
                             .min_version = o->tls_min_version,
                             .max_version = o->tls_max_version};
+    bool for_peers = t == &o->peer_tls;
+    conf.calls_peers = for_peers && (t->client_cert_file[0] == '\0' || cert == t->client_cert_file);
+    if (cert != t->cert_file && cert != t->client_cert_file) /* it was made here */
+        conf.remedy = renews_itself(o, for_peers)
+                          ? "Restart the member, which then renews this certificate."
+                          : "Delete the file and restart the server, which then makes a new one. "
+                            "Give that to all who trust the old one.";
     if (tls_new(out, &conf, e) == 0)
         return 0;
     if (e->code == -EACCES) {
@@ -67,8 +89,8 @@ static int open_side(struct tls **out, const struct options *o, const struct opt
         err_add(e, cure);
     }
     /* The https URL is why these files are needed. */
-    return t == &o->client_tls ? OPTIONS_BLAME(o, listen_client_urls, e)
-                               : OPTIONS_BLAME(o, listen_peer_urls, e);
+    return for_peers ? OPTIONS_BLAME(o, listen_peer_urls, e)
+                     : OPTIONS_BLAME(o, listen_client_urls, e);
 }
 
 static int make_side(const struct options *o, const struct url_list *urls, const char *name,
@@ -167,6 +189,41 @@ int secure_check(const struct options *o, struct err *e)
 bool secure_has_files(const struct secure *s)
 {
     return s->clients != NULL || s->peers != NULL || s->calls != NULL;
+}
+
+static void add_expiry(struct secure_expiries *list, struct tls_expiry expiry)
+{
+    for (unsigned i = 0; i < list->n; i++) {
+        if (strcmp(list->files[i].file, expiry.file) == 0) {
+            tls_expiry_limit(&list->files[i], expiry);
+            return;
+        }
+    }
+    if (expiry.file[0] != '\0')
+        list->files[list->n++] = expiry;
+}
+
+struct secure_expiries secure_expiries(const struct secure *s)
+{
+    struct tls *const all[] = {s->clients, s->peers, s->calls};
+    struct secure_expiries list = {0};
+    for (size_t i = 0; i < CP_COUNT(all); i++) {
+        if (all[i] != NULL) {
+            add_expiry(&list, tls_expiry(all[i], TLS_CERT));
+            add_expiry(&list, tls_expiry(all[i], TLS_CA));
+        }
+    }
+    return list;
+}
+
+struct tls_expiry secure_first_expiry(const struct secure *s)
+{
+    struct secure_expiries list = secure_expiries(s);
+    struct tls_expiry first = list.files[0];
+    for (unsigned i = 1; i < list.n; i++)
+        if (list.files[i].end_s < first.end_s)
+            first = list.files[i];
+    return first;
 }
 
 void secure_refresh(const struct secure *s, bool anyway)

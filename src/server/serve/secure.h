@@ -13,6 +13,11 @@ struct secure {
     char *own_cert, *own_key; /* files made here */
 };
 
+struct secure_expiries {
+    struct tls_expiry files[6]; /* a certificate and a CA for clients, peers and calls */
+    unsigned n;
+};
+
 /* The data directory exists. */
 int secure_start(struct secure *s, const struct options *o, struct err *e) CP_MUST_CHECK;
 /* Are the files that the settings name good? Makes none. */
@@ -22,6 +27,10 @@ int secure_check(const struct options *o, struct err *e) CP_MUST_CHECK;
 struct peer_trust secure_trust(const struct options *o);
 /* Is there anything to look at? */
 bool secure_has_files(const struct secure *s);
+/* Lists each file of certificates or CAs once. Any thread. */
+struct secure_expiries secure_expiries(const struct secure *s);
+/* The one that ends first; all zero without TLS. Any thread. */
+struct tls_expiry secure_first_expiry(const struct secure *s);
 /* Reads again what has changed, or all of it. */
 void secure_refresh(const struct secure *s, bool anyway);
 void secure_stop(struct secure *s);
