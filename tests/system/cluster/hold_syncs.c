@@ -1,5 +1,6 @@
 /* For LD_PRELOAD: a frozen file system. While the file exists that HOLD_SYNCS names, no call
- * returns that writes to a data directory. A call that waits creates the file that HELD names. */
+ * returns that writes to a data directory. A call that waits creates the file that HELD names.
+ * With HOLD_NO_WRITES, pwrite goes on, so that it is the sync after it that waits. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -31,6 +32,7 @@ int mkdir(const char *path, mode_t mode)
 
 ssize_t pwrite(int fd, const void *buf, size_t n, off_t offset)
 {
-    hold();
+    if (getenv("HOLD_NO_WRITES") == NULL)
+        hold();
     return syscall(SYS_pwrite64, fd, buf, n, offset);
 }

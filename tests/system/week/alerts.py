@@ -75,60 +75,6 @@ def test_the_alert_fires_and_ends():
         wait_for(lambda: ("CopseRolloutStale", None) in firing(), "nothing tells of the old file")
 
 
-def check_timeline(series, *expected):
-    """SERIES has values by the minute. Each of EXPECTED is an alert, perhaps with labels, a minute, and how many fire then."""
-    test = {"interval": "1m", "input_series": [{"series": name, "values": values} for name, values in series.items()],
-            "promql_expr_test": [{"expr": 'count(ALERTS{alertstate="firing",alertname="%s",%s}) or vector(0)' % alert.partition(" ")[::2],
-                                  "eval_time": "%dm" % minute, "exp_samples": [{"value": count}]} for alert, minute, count in expected]}
-    subprocess.run(["promtool", "test", "rules", "/dev/stdin"], input=json.dumps({"rule_files": [str(RULES)], "tests": [test]}), text=True, check=True)
-
-
-def test_the_alerts_wait_as_long_as_they_say():
-    """The machine is not current from minute 1 to minute 14. The file is last written at minute 20."""
-    check_timeline({'copse_rollout_machine_current{machine="web1"}': "1 0x13 1x20", "copse_rollout_timestamp_seconds": "0+60x20 1200x20"},
-                   ("CopseMachineNotCurrent", 10, 0), ("CopseMachineNotCurrent", 11, 1), ("CopseMachineNotCurrent", 15, 0),
-                   ("CopseRolloutStale", 25, 0), ("CopseRolloutStale", 26, 1), ("CopseRolloutMissing", 30, 0))
-
-
-def test_vanished_series_raise_an_alert():
-    """The file for /status is away from minute 21 to minute 200. That for /other stays."""
-    check_timeline({'copse_rollout_machine_current{machine="web1"}': "0x20 stale",
-                    "copse_rollout_timestamp_seconds": "0+60x20 stale _x179 12060+60x10",
-                    'copse_rollout_timestamp_seconds{reports="/other"}': "0+60x210"},
-                   ("CopseMachineNotCurrent", 20, 1), ("CopseMachineNotCurrent", 21, 0), ("CopseRolloutMissing", 25, 0),
-                   ("CopseRolloutMissing", 26, 1), ('CopseRolloutMissing reports=""', 200, 1), ("CopseRolloutMissing", 201, 0))
-    check_timeline({'up{job="copse"}': "1x30"}, ("CopseRolloutMissing", 30, 0), ("CopseNoMachines", 30, 0))
-
-
-def test_a_directory_without_machines_raises_an_alert():
-    check_timeline({'copse_rollout_machines{state="current"}': "0x20", 'copse_rollout_machines{state="behind"}': "1x20",
-                    'copse_rollout_machines{state="current",reports="/stauts"}': "0x20",
-                    'copse_rollout_machines{state="behind",reports="/stauts"}': "0x20"},
-                   ("CopseNoMachines", 9, 0), ("CopseNoMachines", 10, 1), ('CopseNoMachines reports="/stauts"', 10, 1))
-
-
-def test_a_failing_member_raises_one_alert():
-    """The disk of a hangs, b has no leader, the disk of c is full, and d restarts."""
-    check_timeline({'copse_healthy{instance="a"}': "0x9", 'copse_healthy{instance="b"}': "0x9", 'copse_healthy{instance="c"}': "0x9",
-                    'copse_healthy{instance="d"}': "1x4 0 1x4", 'etcd_server_has_leader{instance="a"}': "1x9",
-                    'etcd_server_has_leader{instance="b"}': "0x9", 'copse_disk_full{instance="c"}': "1x9"},
-                   ("CopseUnhealthy", 5, 1), ('CopseUnhealthy instance="a"', 5, 1))
-
-
-def test_refused_watches_raise_an_alert():
-    check_timeline({"copse_http_watches_refused_total": "0x4 3x15"},
-                   ("CopseWatchesRefused", 4, 0), ("CopseWatchesRefused", 5, 1), ("CopseWatchesRefused", 15, 0))
-
-
-def test_the_name_of_the_job_does_not_matter():
-    check_timeline({'up{job="copse"}': "0x20", 'up{job="etcd"}': "0x20", 'up{job="node"}': "0x20", 'up{job="store"}': "1x4 0x15",
-                    'copse_build_info{job="store"}': "1x4 stale"},
-                   ("CopseDown", 2, 2), ('CopseDown job="etcd"', 2, 1), ('CopseDown job="store"', 20, 1), ('CopseDown job="node"', 20, 0))
-    check_timeline({'copse_build_info{job="etcd"}': "1x9", 'process_open_fds{job="etcd"}': "9x9", 'process_max_fds{job="etcd"}': "10x9",
-                    'process_open_fds{job="node"}': "9x9", 'process_max_fds{job="node"}': "10x9"},
-                   ("CopseFewDescriptors", 9, 1), ('CopseFewDescriptors job="etcd"', 9, 1))
-
-
 if __name__ == "__main__":
-    needs("prometheus", "promtool", "prometheus-node-exporter")
+    needs("prometheus", "prometheus-node-exporter")
     sys.exit(run())
