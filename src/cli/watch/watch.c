@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/index_gap.h"
+#include "base/proto/limits.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
 #include "cli/watch/commands.h"
@@ -24,6 +25,7 @@ struct outage {
     unsigned pause_ms;
     size_t cuts;
     bool told;
+    bool lacks_index; /* no member has caught up since its start, so none has named an index */
 };
 
 uint64_t wait_first_index(int64_t after_index)
@@ -182,6 +184,35 @@ static void note_begin(struct waiter *w, uint64_t index)
         w->next_index = index + 1;
 }
 
+/* Waits until a member has caught up, and takes its index. Retries would miss the changes that come
+ * between two of them. But a member holds the watch of any client other than copse's own until it
+ * has caught up, so this request asks as such a client, and reads only the head of the response. */
+static int await_index(struct session *s, struct waiter *w, struct outage *o, struct fail *f)
+{
+    struct key_request r = {
+        .method = "GET", .key = w->key, .header = "User-Agent: copse", .wait = true};
+    struct http_reply reply = {0};
+    uint64_t began_ns = clock_mono_ns(&clock_system), index;
+
+    pair_bool(&r.query, "recursive", w->recursive);
+    pair_bool(&r.query, "wait", true);
+    http_read_in_pieces(s->client.http, true);
+
+    int rc = key_request_exchange(s, &r, &reply, f);
+
+    http_read_in_pieces(s->client.http, false);
+    if (rc == 0 && reply.status == 200 && num_u64(buf_as_span(&reply.etcd_index), &index))
+        w->next_index = index + 1;
+    if ((clock_mono_ns(&clock_system) - began_ns) / NS_PER_S >= LIMIT_WATCH_LEADERLESS_S / 2)
+        o->pause_ms = PAUSE_MIN_MS;
+    else if (f->index == 0) /* the member holds no watch: it is of an old version, or excluded */
+        f->no_leader = false;
+    o->lacks_index = false;
+    http_reply_fini(&reply);
+    key_request_fini(&r);
+    return rc;
+}
+
 /* Half of the pause is by chance: clients of a server that comes back are not to come at once. */
 static void pause_before_next(const struct client *c, struct outage *o)
 {
@@ -193,18 +224,15 @@ static void pause_before_next(const struct client *c, struct outage *o)
     o->pause_ms = o->pause_ms * 2 < PAUSE_MAX_MS ? o->pause_ms * 2 : PAUSE_MAX_MS;
 }
 
-/* Whether to retry after a failure of the network, or a refusal for lack of a leader. Without an
- * index, a watch would miss the changes between the end of the outage and its next attempt. */
+/* Whether to retry after a failure of the network, or a refusal for lack of a leader. */
 static bool outlast(const struct session *s, const struct waiter *w, struct outage *o,
                     const struct fail *f)
 {
     if (f->begun && !w->forever)
         return ++o->cuts < s->client.endpoints.count;
-
-    bool awaits_leader = f->no_leader && w->next_index > 0;
-
-    if (!awaits_leader && !(w->forever && (w->connected || o->told)))
+    if (!f->no_leader && !(w->forever && (w->connected || o->told)))
         return false;
+    o->lacks_index = f->no_leader && w->next_index == 0;
     if (f->begun) {
         o->pause_ms = PAUSE_MIN_MS;
         o->told = false;
@@ -245,9 +273,11 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
         return EXIT_NO_CHANGE;
     for (;;) {
         bool empty = false;
-        int rc = w->forever && !w->classic ? next_of_stream(s, w, out, &empty, &f)
-                                           : wait_once(s, w, out, &empty, &f);
+        int rc = outage.lacks_index ? await_index(s, w, &outage, &f) : 0;
 
+        if (rc == 0)
+            rc = w->forever && !w->classic ? next_of_stream(s, w, out, &empty, &f)
+                                           : wait_once(s, w, out, &empty, &f);
         if (rc == 0)
             break;
         if (empty) { /* the server's own time limit: up to its index there was no change */

@@ -654,7 +654,8 @@ def test_host_names_and_health_checks_as_on_a_member():
         for method, target, host, status in (
                 ("GET", "/version", "other.example:1", 421), ("GET", "/metrics", "other.example", 421), ("GET", "/version", "127.0.0.1:1", 200),
                 ("GET", "http://other.example/version", "127.0.0.1", 421), ("GET", "http://127.0.0.1/version", "other.example", 200),
-                ("GET", "/livez", "other.example", 200), ("HEAD", "/livez", "other.example", 200), ("HEAD", "/health", "127.0.0.1", 200)):
+                ("GET", "/livez", "other.example", 200), ("HEAD", "/livez", "other.example", 200), ("HEAD", "/health", "127.0.0.1", 200),
+                ("OPTIONS", "/livez", "other.example", 200), ("OPTIONS", "/metrics", "127.0.0.1", 200)):
             of_member, of_proxy = (server.ask(method, target, headers={"Host": host}) for server in (m, p))
             assert of_member == of_proxy and of_proxy.status == status, (target, host, of_member, of_proxy)
 

@@ -20,7 +20,7 @@ from lib.client import basic
 from lib.cluster import Cluster
 from lib.harness import open_watch, wait_for
 from lib.loop import Loop
-from lib.member import Member
+from lib.member import Member, Proxy
 from lib.watch_copy import WatchCopy, compare
 
 WARNING = "Waiting for the cluster to come back"
@@ -219,31 +219,84 @@ def test_classic_watches_without_a_leader():
         assert clients[0].ended() == 0
 
 
+def restart_alone(g):
+    """Returns the only member that runs. It has an old write in its WAL."""
+    g.start()
+    alone = g.all[2]
+    alone.insist("/a", "old")
+    for m in g.all:
+        m.kill()
+    before = len(alone.log())  # After a slow start of the cluster, the log has that warning already.
+    g.launch(alone)
+    wait_for(lambda: "leader.missed" in alone.log()[before:], "the member does not miss its leader")
+    return alone
+
+
 def test_a_member_that_has_not_caught_up_holds_a_classic_watch():
     with Cluster(3) as g:
-        g.start()
-        alone = g.all[2]
-        alone.insist("/a", "old")
-        for m in g.all:
-            m.kill()
-        before = len(alone.log())  # After a slow start of the cluster, the log has that warning already.
-        g.launch(alone)
-        wait_for(lambda: "leader.missed" in alone.log()[before:], "the member does not miss its leader")
+        alone = restart_alone(g)
         assert alone.ask("GET", "/v2/keys/a?wait=true&timeout=9").json["index"] == 0
-        assert WARNING not in alone.ctl("watch", "/a", status=4).stderr
+        alone.ctl("watch", "--wait", "2s", "/a", status=4)
         callers = [open_watch(alone, "/a", "wait=true", headers="Accept: */*\r\n") for _ in range(21)]
-
-        def connections():
-            return int(re.search(r"^copse_http_connections (.*)", alone.ask("GET", "/metrics").text, re.M)[1])
-        wait_for(lambda: connections() > len(callers), "the requests are not held")
+        wait_for(lambda: connections_of(alone) > len(callers), "the requests are not held")
         with callers.pop() as held:
             for s in callers:
                 s.close()
-            wait_for(lambda: connections() == 2, "callers that gave up leave their connections behind")
+            wait_for(lambda: connections_of(alone) == 2, "callers that gave up leave their connections behind")
             g.start(*g.all[:2])
             assert read_to(held, b"\r\n\r\n").startswith(b"HTTP/1.1 200")
             alone.insist("/a", "new")
             assert b'"node":{"key":"/a","value":"new"' in read_to(held, b"\r\n0\r\n\r\n")
+
+
+def connections_of(m):
+    """Includes the one that asks."""
+    return int(re.search(r"^copse_http_connections (.*)", m.ask("GET", "/metrics").text, re.M)[1])
+
+
+def test_the_client_waits_for_a_member_that_has_not_caught_up():
+    with Cluster(3) as g, contextlib.ExitStack() as stack:
+        alone = restart_alone(g)
+        clients = [stack.enter_context(Background(alone.ctl_words("--debug", "watch", "-r", *how, "/a"))) for how in ([], ["--forever"])]
+        for client in clients:
+            client.says(WARNING)
+            client.says("wait=true\n")
+        g.start(*g.all[:2])
+        wait_for(lambda: alone.watchers() >= len(clients), "the watches do not begin")
+        alone.insist("/a", "new")
+        for client in clients:
+            client.says("new\n")
+            assert client.text().count(WARNING) == 1 and "old\n" not in client.text(), client.text()
+        assert clients[0].ended() == 0
+
+
+def test_a_watcher_holds_one_connection():
+    with Member() as m:
+        m.put("/directory/a")
+        with Background(m.ctl_words("watch", "/directory")) as client:
+            client.says("is a directory")
+            wait_for(lambda: m.watchers() == 1 and connections_of(m) == 2, "the check for a directory keeps its connection")
+
+
+def test_an_orderly_stop_ends_the_watch_of_a_go_client_whole():
+    def attempt(stops_proxy):
+        """As in the next case, a stop that has taken too long is repeated."""
+        with Member() as m, Proxy(of=[m]) as proxy:
+            stopped = proxy if stops_proxy else m
+            responses = [(agent, server.stream("/v2/keys/a?wait=true", {"User-Agent": agent}))
+                         for server in {stopped, proxy} for agent in ("Go-http-client/1.1", "curl")]
+            stopped.stop()
+            if "http.drain" in stopped.log():
+                return False
+            for agent, response in responses:
+                assert is_broken_off(response) == (agent == "curl"), (agent, stops_proxy)
+        return True
+    for stops_proxy in False, True:
+        wait_for(lambda: attempt(stops_proxy), "no stop ends its watches in time")
+    with Member() as m, Proxy(of=[m]) as proxy:
+        response = proxy.stream("/v2/keys/a?wait=true", {"User-Agent": "Go-http-client/1.1"})
+        m.kill()
+        assert is_broken_off(response)
 
 
 def test_a_stop_and_a_lost_permission_break_a_classic_watch_off():

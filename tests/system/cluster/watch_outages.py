@@ -137,7 +137,7 @@ def test_the_member_restarts_without_a_majority():
         wait_for(lambda: listens(site.member.url.removeprefix("http://")), "the member does not listen")
         site.go_without_leader(through_proxy=False)
         site.cluster.start(*site.others)
-    compare(restart_alone, may_fail=("the server's own",))  # it has no index to go on from
+    compare(restart_alone)
 
 
 def test_the_majority_is_killed():
