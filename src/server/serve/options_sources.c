@@ -41,11 +41,34 @@ int options_blame(const struct options *o, size_t offset, struct err *e)
     return e->code;
 }
 
+/* Whether a user or group other than root's and ours owns the data in DIR. If that is missing or
+ * hidden, the nearest directory above it counts. */
+static bool is_another_users(const char *dir)
+{
+    char *path = datadir_join(dir, "member"), *slash;
+    struct stat st;
+    int rv;
+    while ((rv = stat(path, &st)) != 0 && (slash = strrchr(path, '/')) != NULL)
+        *slash = '\0';
+    mem_free(path);
+    return rv == 0 && st.st_uid != geteuid() &&
+           (st.st_uid != 0 || (st.st_gid != 0 && st.st_gid != getegid()));
+}
+
+/* A chown would kill the program that runs on another user's directory, such as etcd. */
 int options_blame_data_dir(const struct options *o, struct err *e)
 {
     if (e->code == -EACCES || e->code == -EPERM) {
         char cure[ERR_TEXT_BYTES];
-        snprintf(cure, sizeof(cure), "; run chown -R %u:%u %s", geteuid(), getegid(), o->data_dir);
+        if (is_another_users(o->data_dir))
+            snprintf(cure, sizeof(cure),
+                     "; it belongs to another user, so a program such as etcd may need it. Set "
+                     "--data-dir to a directory that user %u owns",
+                     geteuid());
+        else
+            snprintf(cure, sizeof(cure),
+                     "; if only copse uses this directory, run chown -R %u:%u %s", geteuid(),
+                     getegid(), o->data_dir);
         err_add(e, cure);
     }
     return OPTIONS_BLAME(o, data_dir, e);
@@ -105,11 +128,16 @@ static void warn_of_unused_dir(const struct options *o)
     const char *used = o->data_dir, *unused = o->unused_dir;
     char room[OPTIONS_VARIABLE_BYTES];
     bool both = holds_store(unused);
-    char *remedy =
-        both ? mem_printf("choose one: set COPSE_DATA_DIR=%s or COPSE_DATA_DIR=%s", used, unused)
-             : mem_printf("to stay, set COPSE_DATA_DIR=%s. To move, stop the server, move what is "
-                          "in %s to %s, and set COPSE_DATA_DIR=%s",
-                          used, used, unused, unused);
+    char *remedy;
+    if (is_another_users(unused) || etcd_dir_is(unused, NULL))
+        remedy = mem_printf("remove that setting, because %s belongs to etcd or to another user",
+                            unused);
+    else if (both)
+        remedy = mem_printf("choose one: set COPSE_DATA_DIR=%s or COPSE_DATA_DIR=%s", used, unused);
+    else
+        remedy = mem_printf("to stay, set COPSE_DATA_DIR=%s. To move, stop the server, move what "
+                            "is in %s to %s, and set COPSE_DATA_DIR=%s",
+                            used, used, unused, unused);
     log_warn("datadir.kept", LOG_S("dir", used), LOG_S("unused", unused),
              LOG_S("source", source_name(o, options_row(AT(data_dir)), o->unused_dir_from, room)),
              LOG_S("reason", both ? "both directories hold a store, so the package's stays in use"

@@ -216,6 +216,31 @@ def test_a_limit_of_threads_is_named():
         assert done.returncode == 1 and "Resource temporarily unavailable; raise the limit of threads: ulimit -u" in done.stderr, done
 
 
+def test_no_advice_takes_the_directory_of_another_user():
+    if os.getuid() != 0 or os.environ.get("COPSE_SANITIZE", "no") != "no":
+        raise Skipped("it needs root, and a program that can run as any user")
+    with tempfile.TemporaryDirectory() as top, open(os.environ["COPSE"], "rb") as program:
+        def advice(**variables):
+            return subprocess.run(["/proc/self/fd/%d" % program.fileno(), "serve", "--print-config"], capture_output=True, text=True,
+                                  env=variables, pass_fds=[program.fileno()], user=NOBODY, group=NOBODY, extra_groups=[],
+                                  timeout=PATIENCE_S, check=False).stderr
+
+        os.chmod(top, 0o755)
+        for name, owner, mode in ("etcd", 7, 0o700), ("open", 0, 0o755), ("open/member", 7, 0o700), ("restored", 0, 0o700):
+            os.mkdir(top + "/" + name)
+            os.chmod(top + "/" + name, mode)
+            os.chown(top + "/" + name, owner, owner)
+        for name in "etcd", "etcd/default", "open":
+            said = advice(ETCD_DATA_DIR=top + "/" + name)
+            assert "belongs to another user" in said and "chown" not in said, said
+        assert "chown -R" in advice(ETCD_DATA_DIR=top + "/restored")
+
+        os.makedirs(top + "/own/proxy/cluster.d")
+        subprocess.run(["chown", "-R", str(NOBODY), top + "/own"], check=True)
+        said = advice(ETCD_DATA_DIR=top + "/etcd/default", COPSE_DEFAULT_DATA_DIR=top + "/own")
+        assert "remove that setting" in said and "To move" not in said, said
+
+
 def forbid_clone3():
     """Run in the child: the filter of an old container runtime."""
     clone3, allow, fail_with = 435, 0x7fff0000, 0x50000
