@@ -185,7 +185,7 @@ int certificates_make_authority(struct authority *a, unsigned days, struct err *
                                            GNUTLS_KEY_KEY_CERT_SIGN | GNUTLS_KEY_CRL_SIGN);
     rc = rc < 0 ? rc : issue(&id, &id, days, &a->certificate);
     identity_close(&id);
-    return explain(rc, "make the certificate of the authority", e);
+    return explain(rc, "make the certificate of the CA", e);
 }
 
 static int take_authority(struct authority *a, const struct identity *id, gnutls_x509_crt_t crt)

@@ -4,8 +4,9 @@
  *     DIR/admin/    ca-key.pem, password, env, and members, which lists the members so far
  *     DIR/NAME/     copse.yaml, service.env, ca.pem, cert.pem and key.pem of one member
  *
- * init.c decides what to do, with member_list.h for who the members are. certificates.h and
- * settings.h make the content of the files, and folder.h writes them. */
+ * change.h turns the command line into a new list of members, from which init.c decides what to
+ * write. certificates.h and settings.h make the content of the files, folder.h writes them, and
+ * steps.h tells the user what to do with them. */
 #pragma once
 
 #include "client/common/command.h"

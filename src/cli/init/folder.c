@@ -85,6 +85,11 @@ static char *name_of(const char *subfolder, const char *name)
     return b.ptr;
 }
 
+bool folder_has(const struct folder *f, const char *subfolder)
+{
+    return faccessat(f->fd, subfolder, F_OK, 0) == 0;
+}
+
 int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
                 struct err *e)
 {
@@ -113,6 +118,14 @@ struct buf *folder_plan(struct folder *f, const char *subfolder, const char *nam
 /* New files go only into folders that were empty, so none is overwritten. */
 static int write_one(int dir, const struct planned_file *file, struct err *e)
 {
+    if (file->kind == FILE_REMOVED)
+        return durable_file_remove(dir, file->name, e);
+    if (file->kind == FOLDER_REMOVED) {
+        if ((unlinkat(dir, file->name, AT_REMOVEDIR) != 0 && errno != ENOTEMPTY) || fsync(dir) != 0)
+            return err_sys(e, errno, "remove %s", file->name);
+        return 0;
+    }
+
     mode_t mode = modes[file->kind];
 
     if (!is_folder(file))
@@ -142,6 +155,7 @@ int folder_write(const struct folder *f, struct err *e)
     umask(mask);
     if (written == f->n)
         return 0;
-    remove_first(f, written);
+    if (f->files[written].kind < FILE_REMOVED)
+        remove_first(f, written);
     return err_wrap(e, "%s", f->path);
 }

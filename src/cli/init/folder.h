@@ -12,6 +12,8 @@ enum file_kind {
     FILE_REPLACED_SECRET,
     FOLDER_PUBLIC,
     FOLDER_SECRET,
+    FILE_REMOVED,   /* removals are planned last, because they cannot be undone */
+    FOLDER_REMOVED, /* it stays if it is not empty: a member that runs there has its data in it */
 };
 
 struct folder {
@@ -26,6 +28,7 @@ struct folder {
 int folder_open(struct folder *f, const char *path, struct err *e) CP_MUST_CHECK;
 /* Removes the directory if it was created and is still empty. */
 void folder_close(struct folder *f);
+bool folder_has(const struct folder *f, const char *subfolder);
 /* Reads the text of SUBFOLDER/NAME. `subfolder` may be ".". */
 int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
                 struct err *e) CP_MUST_CHECK;
@@ -33,5 +36,5 @@ int folder_read(const struct folder *f, const char *subfolder, const char *name,
  * which is valid until the next call. */
 struct buf *folder_plan(struct folder *f, const char *subfolder, const char *name,
                         enum file_kind kind);
-/* Writes all in the order planned. After a failure it removes what it has created. */
+/* Writes all in the order planned. If a file cannot be written, it removes what it has created. */
 int folder_write(const struct folder *f, struct err *e) CP_MUST_CHECK;

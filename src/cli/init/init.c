@@ -5,6 +5,7 @@
 #include "cli/init/certificates.h"
 #include "cli/init/folder.h"
 #include "cli/init/settings.h"
+#include "cli/init/steps.h"
 #include "client/common/password.h"
 #include "client/common/print.h"
 #include "data/auth/secret.h"
@@ -22,8 +23,7 @@
 
 struct init {
     struct folder folder;
-    struct member_list list;
-    size_t known; /* members from earlier runs: they come first */
+    struct planned_change change;
     struct authority authority;
     struct buf trusted; /* ca.pem */
     unsigned days;      /* of --days; 0 if it is not given */
@@ -31,16 +31,24 @@ struct init {
     struct buf steps;
 };
 
+/* Whether an earlier run has written this member's directory. */
+static bool has_files(const struct init *in, const struct planned_member *m)
+{
+    return member_list_find(&in->change.before, span_of(m->name)) != NULL &&
+           folder_has(&in->folder, m->name);
+}
+
 /* Without --days, a certificate lasts as long as the one that it replaces. That of a new member
  * lasts as long as the first member's. */
-static unsigned days_for(const struct init *in, size_t number)
+static unsigned days_for(const struct init *in, const struct planned_member *m)
 {
-    const struct planned_member *like = &in->list.members[number < in->known ? number : 0];
+    const struct planned_member *like = has_files(in, m) ? m : &in->change.before.members[0];
     struct buf certificate = {0};
     struct err ignored;
     unsigned days = in->days;
 
-    if (days == 0 && folder_read(&in->folder, like->name, "cert.pem", &certificate, &ignored) == 0)
+    if (days == 0 && in->change.before.n > 0 &&
+        folder_read(&in->folder, like->name, "cert.pem", &certificate, &ignored) == 0)
         days = certificates_days(&certificate);
     buf_fini(&certificate);
     return days > 0 && days <= DAYS_MAX ? days : DEFAULT_DAYS;
@@ -53,8 +61,8 @@ static int certify_authority(struct init *in, enum file_kind kind, struct err *e
     struct buf before = in->trusted;
     unsigned days = DEFAULT_DAYS;
 
-    for (size_t i = 0; i < in->list.n; i++)
-        days = (unsigned)num_max(days, days_for(in, i));
+    for (size_t i = 0; i < in->change.after.n; i++)
+        days = (unsigned)num_max(days, days_for(in, &in->change.after.members[i]));
     buf_clear(&a->certificate);
 
     int rc = certificates_make_authority(a, days, e);
@@ -85,82 +93,163 @@ static int plan_trusted(struct init *in, const char *member, enum file_kind kind
         certificates_keep_others(&in->authority, &before, after, e) != 0)
         rc = err_wrap(e, "%s/%s/ca.pem", in->folder.path, member);
     if (after->len > common_bytes)
-        buf_printf(&in->steps, "%s/%s/ca.pem keeps an authority that %s/ca.pem lacks.\n",
-                   in->folder.path, member, in->folder.path);
+        buf_printf(&in->steps, "%s/%s/ca.pem keeps a CA that %s/ca.pem lacks.\n", in->folder.path,
+                   member, in->folder.path);
     buf_fini(&before);
     return rc == -ENOENT ? 0 : rc;
 }
 
-static int certify_member(struct init *in, size_t number, const struct buf *key,
-                          enum file_kind kind, struct err *e)
+/* A member keeps its key, so each file is good by itself, and they can be copied in any order. */
+static int certify_member(struct init *in, const struct planned_member *m, enum file_kind kind,
+                          struct err *e)
 {
-    const struct planned_member *m = &in->list.members[number];
-    int rc = plan_trusted(in, m->name, kind, e);
-
-    if (rc != 0)
-        return rc;
-    return certificates_sign(&in->authority, m, &in->list.extra, key, days_for(in, number),
-                             folder_plan(&in->folder, m->name, "cert.pem", kind), e);
-}
-
-static int plan_member(struct init *in, size_t number, struct err *e)
-{
-    const struct planned_member *m = &in->list.members[number];
     struct folder *f = &in->folder;
     struct buf key = {0};
-    int rc = certificates_make_key(&key, e);
+    int rc = kind == FILE_REPLACED ? folder_read(f, m->name, "key.pem", &key, e)
+                                   : certificates_make_key(&key, e);
 
-    folder_plan(f, m->name, "", FOLDER_PUBLIC);
-    buf_span(folder_plan(f, m->name, "key.pem", FILE_SECRET), buf_as_span(&key));
-    settings_member(folder_plan(f, m->name, "copse.yaml", FILE_SECRET), &in->list, number,
-                    in->known > 0, in->root_hash);
-    buf_lit(folder_plan(f, m->name, "service.env", FILE_PUBLIC), SETTINGS_SERVICE);
+    if (rc == -ENOENT)
+        err_add(e, ". Copy it back from the member. If that is gone, run init with --remove");
+    if (kind != FILE_REPLACED)
+        buf_span(folder_plan(f, m->name, "key.pem", FILE_SECRET), buf_as_span(&key));
     if (rc == 0)
-        rc = certify_member(in, number, &key, FILE_PUBLIC, e);
+        rc = plan_trusted(in, m->name, kind, e);
+    if (rc == 0)
+        rc = certificates_sign(&in->authority, m, &in->change.after.extra, &key, days_for(in, m),
+                               folder_plan(f, m->name, "cert.pem", kind), e);
     buf_fini(&key);
     return rc;
 }
 
-/* The list is written last, so that it names only members whose files are there. */
-static int plan_new_members(struct init *in, const char *password, struct err *e)
+/* Only the password of the first run is known to be random, and gets the fast hash. */
+static int hash_password(struct init *in, const char *password, struct err *e)
 {
-    int rc = 0;
-
-    /* Only the password of the first run is known to be random, and gets the fast hash. */
     if (strlen(password) > LIMIT_PASSWORD_BYTES ||
-        !secret_hash(span_of(password), in->known == 0, in->root_hash))
+        !secret_hash(span_of(password), in->change.before.n == 0, in->root_hash))
         return err_set(e, ERR_USAGE, "cannot hash root's password; it may have up to %d bytes",
                        LIMIT_PASSWORD_BYTES);
-    for (size_t i = in->known; i < in->list.n && rc == 0; i++)
-        rc = plan_member(in, i, e);
-    member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &in->list);
+    return 0;
+}
+
+static int hash_saved_password(struct init *in, struct err *e)
+{
+    struct buf why = {0};
+    char *path = mem_printf("%s/admin/password", in->folder.path);
+    char *password = password_read(path, &why);
+    int rc = password != NULL ? hash_password(in, password, e)
+                              : err_set(e, ERR_USAGE, "%s", buf_cstr(&why));
+
+    mem_free(password);
+    mem_free(path);
+    buf_fini(&why);
     return rc;
 }
 
-/* In an admin/env that exists, only the endpoints change: the user may have edited the rest. */
+/* Creates or updates the directory of this member of the new list. */
+static int plan_member(struct init *in, size_t number, struct err *e)
+{
+    const struct planned_change *c = &in->change;
+    const struct planned_member *m = &c->after.members[number];
+    struct folder *f = &in->folder;
+    bool is_new = !has_files(in, m);
+    struct buf *yaml;
+
+    if (is_new) {
+        if (in->root_hash[0] == '\0' && hash_saved_password(in, e) != 0)
+            return e->code;
+        folder_plan(f, m->name, "", FOLDER_PUBLIC);
+        buf_lit(folder_plan(f, m->name, "service.env", FILE_PUBLIC), SETTINGS_SERVICE);
+        yaml = folder_plan(f, m->name, "copse.yaml", FILE_SECRET);
+        settings_member(yaml, m, in->root_hash);
+    } else {
+        yaml = folder_plan(f, m->name, "copse.yaml", FILE_REPLACED_SECRET);
+        if (folder_read(f, m->name, "copse.yaml", yaml, e) != 0)
+            return e->code;
+    }
+    if (is_new || change_is_new_address(c, m))
+        settings_set_urls(yaml, m);
+    settings_set_cluster(yaml, &c->after, number >= c->first_joining ? number + 1 : c->after.n,
+                         c->before.n > 0);
+    return certify_member(in, m, is_new ? FILE_PUBLIC : FILE_REPLACED, e);
+}
+
+/* With the settings of a single server, the first member would start a second cluster if it lost
+ * its data. The user may have moved the file to that member's host. */
+static int plan_outgrown_member(struct init *in, struct err *e)
+{
+    const struct member_list *list = &in->change.before;
+    const char *name = list->members[0].name;
+    struct buf yaml = {0};
+    int rc = folder_read(&in->folder, name, "copse.yaml", &yaml, e);
+
+    if (rc == 0) {
+        settings_set_cluster(&yaml, list, list->n, true);
+        buf_span(folder_plan(&in->folder, name, "copse.yaml", FILE_REPLACED_SECRET),
+                 buf_as_span(&yaml));
+    }
+    buf_fini(&yaml);
+    return rc == -ENOENT ? 0 : rc;
+}
+
 static int plan_shell(struct init *in, struct err *e)
 {
     struct folder *f = &in->folder;
     char absolute[PATH_MAX];
-    struct buf before = {0};
 
     if (realpath(f->path, absolute) == NULL)
         return err_sys(e, errno, "find %s", f->path);
 
-    int rc = folder_read(f, "admin", "env", &before, e);
+    struct buf *env =
+        folder_plan(f, "admin", "env", f->is_empty ? FILE_SECRET : FILE_REPLACED_SECRET);
+    int rc = folder_read(f, "admin", "env", env, e);
 
     if (rc == -ENOENT)
-        settings_shell(folder_plan(f, "admin", "env", FILE_SECRET), &in->list, absolute);
-    else
-        settings_shell_update(folder_plan(f, "admin", "env", FILE_REPLACED_SECRET), &in->list,
-                              buf_as_span(&before));
-    buf_fini(&before);
+        settings_shell(env, absolute);
+    settings_set_endpoints(env, &in->change.after);
     return rc == -ENOENT ? 0 : rc;
+}
+
+static void plan_removals(struct init *in)
+{
+    static const char *const files[] = {"copse.yaml", "key.pem", "cert.pem", "ca.pem",
+                                        "service.env"};
+    const struct planned_change *c = &in->change;
+
+    for (const struct planned_member *m = c->before.members; m < c->before.members + c->before.n;
+         m++) {
+        if (member_list_find(&c->after, span_of(m->name)) != NULL || !has_files(in, m))
+            continue;
+        for (size_t i = 0; i < CP_COUNT(files); i++)
+            folder_plan(&in->folder, m->name, files[i], FILE_REMOVED);
+        folder_plan(&in->folder, m->name, "", FOLDER_REMOVED);
+    }
+}
+
+/* The list is written after the new files and before the removals, so that it names only members
+ * whose files are there, and a run that has failed before then can be repeated. */
+static int plan_members(struct init *in, struct err *e)
+{
+    const struct planned_change *c = &in->change;
+    int rc = 0;
+
+    for (size_t i = 0; i < c->after.n && rc == 0; i++)
+        if (c->kind == CHANGE_REBUILD || i >= c->first_joining ||
+            change_is_new_address(c, &c->after.members[i]))
+            rc = plan_member(in, i, e);
+    if (rc == 0 && change_outgrows_one(c))
+        rc = plan_outgrown_member(in, e);
+    if (rc == 0)
+        rc = plan_shell(in, e);
+    member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &c->after);
+    plan_removals(in);
+    steps_write(&in->steps, c, in->folder.path);
+    return rc;
 }
 
 static int plan_cluster(struct init *in, struct err *e)
 {
     struct folder *f = &in->folder;
+    unsigned days = days_for(in, &in->change.after.members[0]);
     char *password = password_generate();
     int rc = certificates_make_key(&in->authority.key, e);
 
@@ -168,68 +257,33 @@ static int plan_cluster(struct init *in, struct err *e)
     buf_span(folder_plan(f, "admin", "ca-key.pem", FILE_SECRET), buf_as_span(&in->authority.key));
     buf_printf(folder_plan(f, "admin", "password", FILE_SECRET), "%s\n", password);
     if (rc == 0)
-        rc = plan_shell(in, e);
+        rc = hash_password(in, password, e);
     if (rc == 0)
         rc = certify_authority(in, FILE_PUBLIC, e);
     if (rc == 0)
-        rc = plan_new_members(in, password, e);
-    settings_steps_found(&in->steps, &in->list, f->path);
-    if (days_for(in, 0) > APPLE_DAYS_MAX)
+        rc = plan_members(in, e);
+    if (days > APPLE_DAYS_MAX)
         buf_printf(&in->steps,
                    "The certificates last %u days, which Apple's systems refuse. For such clients, "
                    "run init with --renew --days %d.\n",
-                   days_for(in, 0), APPLE_DAYS_MAX);
+                   days, APPLE_DAYS_MAX);
     mem_free(password);
     return rc;
 }
 
-static int plan_addition(struct init *in, struct err *e)
-{
-    if (in->list.n == in->known)
-        return err_set(e, ERR_USAGE,
-                       "%s has these members already. Name a new one, or give --renew for new "
-                       "certificates",
-                       in->folder.path);
-    if (in->authority.days_left <= 0)
-        return err_set(e, ERR_USAGE, "%s/ca.pem is at its end. Run this with --renew first",
-                       in->folder.path);
-
-    struct buf path = {0}, why = {0};
-
-    buf_printf(&path, "%s/admin/password", in->folder.path);
-
-    char *password = password_read(buf_cstr(&path), &why);
-    int rc = password != NULL ? plan_new_members(in, password, e)
-                              : err_set(e, ERR_USAGE, "%s", buf_cstr(&why));
-
-    if (rc == 0)
-        rc = plan_shell(in, e);
-    settings_steps_join(&in->steps, &in->list, in->known, in->folder.path);
-    mem_free(password);
-    buf_fini(&path);
-    buf_fini(&why);
-    return rc;
-}
-
-/* Keys stay. So each file is good by itself, and they can be copied in any order. */
 static int plan_renewal(struct init *in, struct err *e)
 {
+    const struct planned_change *c = &in->change;
     const struct authority *a = &in->authority;
     int rc = a->is_foreign ? 0 : certify_authority(in, FILE_REPLACED, e);
 
-    for (size_t i = 0; i < in->list.n && rc == 0; i++) {
-        struct buf key = {0};
-
-        rc = folder_read(&in->folder, in->list.members[i].name, "key.pem", &key, e);
-        if (rc == -ENOENT)
-            err_add(e, ". Copy it back from the member, or delete its line in admin/members");
-        if (rc == 0)
-            rc = certify_member(in, i, &key, FILE_REPLACED, e);
-        buf_fini(&key);
-    }
-    settings_steps_renew(&in->steps, &in->list, in->folder.path);
+    if (strcmp(c->before.extra.text, c->after.extra.text) != 0)
+        member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &c->after);
+    for (size_t i = 0; i < c->after.n && rc == 0; i++)
+        rc = certify_member(in, &c->after.members[i], FILE_REPLACED, e);
+    steps_write(&in->steps, c, in->folder.path);
     buf_printf(&in->steps, "%s lasts %" PRId64 " more days.\n",
-               a->is_foreign ? "The authority in ca.pem is your own, so init does not renew it. It"
+               a->is_foreign ? "The CA in ca.pem is your own, so init does not renew it. It"
                              : "Give clients the new ca.pem. The one that it replaces",
                a->days_left > 0 ? a->days_left : 0);
     return rc;
@@ -246,9 +300,9 @@ static int read_earlier_run(struct init *in, struct err *e)
                 "%s is not empty, and has no admin/members from an earlier init. Give a new "
                 "directory",
                 f->path);
-    if (rc == 0 && member_list_read(&in->list, buf_as_span(&text), e) != 0)
+    if (rc == 0 && member_list_read(&in->change.before, buf_as_span(&text), e) != 0)
         rc = err_wrap(e, "%s/admin/members", f->path);
-    if (rc == 0 && in->list.n == 0)
+    if (rc == 0 && in->change.before.n == 0)
         rc = err_set(e, ERR_USAGE, "%s/admin/members names no member", f->path);
     if (rc == 0)
         rc = folder_read(f, "admin", "ca-key.pem", &in->authority.key, e);
@@ -257,51 +311,78 @@ static int read_earlier_run(struct init *in, struct err *e)
     if (rc == 0)
         rc = certificates_find_authority(&in->authority, &in->trusted, e);
     if (rc == 0 && in->authority.is_foreign && in->authority.days_left <= 0)
-        rc = err_set(e, ERR_USAGE,
-                     "%s/ca.pem is at its end, and init renews only an authority that it has made. "
-                     "Put a new certificate there",
-                     f->path);
-    in->known = in->list.n;
+        rc = err_set(
+            e, ERR_USAGE,
+            "%s/ca.pem has expired or expires today, and init renews only a CA that it has made. "
+            "Put a new certificate there",
+            f->path);
     buf_fini(&text);
     return rc;
 }
 
-/* Sets `changed` if the option differs from what an earlier run has kept. */
-static int take_extra_hosts(struct init *in, const struct opts *o, bool *changed, struct err *e)
+static int take_extra_hosts(struct planned_change *c, const struct opts *o, struct err *e)
 {
-    struct extra_hosts given;
-
     if (!opts_get(o, "extra-hosts")->set)
         return 0;
-    if (extra_hosts_read(&given, span_of(opts_text(o, "extra-hosts")), e) != 0)
+    if (extra_hosts_read(&c->after.extra, span_of(opts_text(o, "extra-hosts")), e) != 0)
         return err_wrap(e, "--extra-hosts");
-    *changed = in->known > 0 && strcmp(given.text, in->list.extra.text) != 0;
-    in->list.extra = given;
-    if (*changed && !opts_flag(o, "renew"))
+    if (c->before.n > 0 && c->kind != CHANGE_RENEW &&
+        strcmp(c->before.extra.text, c->after.extra.text) != 0)
         return err_set(e, ERR_USAGE, "to change --extra-hosts for all members, give --renew");
+    return 0;
+}
+
+static int take_kind(struct planned_change *c, const struct opts *o, struct err *e)
+{
+    static const char *const options[CHANGE_KINDS] = {
+        [CHANGE_RENEW] = "renew",   [CHANGE_REPLACE] = "replace", [CHANGE_MOVE] = "move",
+        [CHANGE_REMOVE] = "remove", [CHANGE_REBUILD] = "rebuild",
+    };
+
+    for (enum change_kind kind = CHANGE_RENEW; kind < CHANGE_KINDS; kind++) {
+        if (!opts_flag(o, options[kind]))
+            continue;
+        if (c->kind != CHANGE_ADD)
+            return err_set(e, ERR_USAGE, "give either --%s or --%s", options[c->kind],
+                           options[kind]);
+        if (c->before.n == 0)
+            return err_set(e, ERR_USAGE,
+                           "%s has no cluster. --%s needs the directory of an earlier init",
+                           o->args[0], options[kind]);
+        c->kind = kind;
+    }
+    if (c->kind == CHANGE_REMOVE && opts_get(o, "days")->set)
+        return err_set(e, ERR_USAGE, "--remove makes no certificate, so leave out --days");
     return 0;
 }
 
 static int plan(struct init *in, const struct opts *o, struct err *e)
 {
-    bool hosts_changed = false;
+    struct planned_change *c = &in->change;
     int rc = in->folder.is_empty ? 0 : read_earlier_run(in, e);
 
     if (rc == 0)
-        rc = take_extra_hosts(in, o, &hosts_changed, e);
-    for (size_t i = 1; i < o->args_count && rc == 0; i++)
-        rc = member_list_add(&in->list, span_of(o->args[i]), in->known, e);
+        rc = take_kind(c, o, e);
+    if (rc == 0)
+        rc = change_read(c, o->args + 1, o->args_count - 1, e);
+    if (rc == 0)
+        rc = take_extra_hosts(c, o, e);
     if (rc != 0)
         return rc;
-    if (!opts_flag(o, "renew"))
-        return in->known == 0 ? plan_cluster(in, e) : plan_addition(in, e);
-    if (in->known == 0)
-        return err_set(e, ERR_USAGE, "%s has no cluster to renew", in->folder.path);
-    if (o->args_count > 1)
-        return err_set(e, ERR_USAGE, "--renew is for all members; give only the directory");
-    if (hosts_changed)
-        member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &in->list);
-    return plan_renewal(in, e);
+    if (c->before.n == 0)
+        return plan_cluster(in, e);
+    if (c->kind == CHANGE_RENEW)
+        return plan_renewal(in, e);
+    if (c->kind == CHANGE_ADD && c->after.n == c->before.n)
+        return err_set(e, ERR_USAGE,
+                       "%s has these members already. Name a new one, or give --replace for one "
+                       "that has lost its data, or --renew for new certificates",
+                       in->folder.path);
+    if (c->kind != CHANGE_REMOVE && in->authority.days_left <= 0)
+        return err_set(e, ERR_USAGE,
+                       "%s/ca.pem has expired or expires today. Run init with --renew first",
+                       in->folder.path);
+    return plan_members(in, e);
 }
 
 static void warn_of_list(const struct member_list *list)
@@ -312,19 +393,13 @@ static void warn_of_list(const struct member_list *list)
         local += planned_member_is_local(&list->members[i]);
     if (local > 0 && local < list->n)
         fprintf(stderr, "Warning: members on other machines cannot reach a loopback address.\n");
-    if (list->n % 2 == 0)
+    if (list->n == 2)
+        fprintf(stderr, "Warning: with 2 members, both must run. Use an odd number.\n");
+    else if (list->n % 2 == 0)
         fprintf(stderr,
-                "Warning: %zu members survive no more failures than %zu. Use an odd number.\n",
-                list->n, list->n - 1);
-}
-
-static void print_outgrowing(const struct init *in)
-{
-    struct buf step = {0};
-
-    settings_step_outgrow(&step, &in->list, in->folder.path);
-    fputs(buf_cstr(&step), stderr);
-    buf_fini(&step);
+                "Warning: %zu members are no safer than %zu, because %zu must run. Use an odd "
+                "number.\n",
+                list->n, list->n - 1, list->n / 2 + 1);
 }
 
 static enum exit_status init_run(struct session *s, const struct opts *o)
@@ -348,10 +423,8 @@ static enum exit_status init_run(struct session *s, const struct opts *o)
         rc = plan(in, o, &e);
     if (rc == 0)
         rc = folder_write(&in->folder, &e);
-    if (rc == 0 && in->list.n > in->known)
-        warn_of_list(&in->list);
-    if (rc == 0 && in->known == 1 && in->list.n > 1 && !session_is_etcdctl(s))
-        print_outgrowing(in);
+    if (rc == 0 && in->change.kind != CHANGE_RENEW)
+        warn_of_list(&in->change.after);
     if (rc == 0)
         print_out(&in->steps);
     folder_close(&in->folder);
@@ -367,22 +440,35 @@ static const struct opt_def init_defs[] = {
     {.name = "days",
      .kind = OPT_INT,
      .value_name = "n",
-     .text = "how long the members' certificates last: as before, or else ten years. Apple's "
-             "systems accept at most " TEXT(APPLE_DAYS_MAX)},
+     .text = "how long the members' certificates last (default: ten years, or as long as the old "
+             "ones). Apple's systems accept at most " TEXT(APPLE_DAYS_MAX)},
     {.name = "extra-hosts",
      .kind = OPT_TEXT,
      .value_name = "hosts",
-     .text = "comma-separated names for the certificates of all members, such as a balancer's"},
-    {.name = "renew", .kind = OPT_BOOL, .text = "replace the certificates in the directory"},
+     .text = "comma-separated names for the certificates of all members, such as that of a load "
+             "balancer"},
+    {.name = "renew", .kind = OPT_BOOL, .text = "renew the certificates of all members"},
+    {.name = "replace",
+     .kind = OPT_BOOL,
+     .text = "let the named member join again after it has lost its data"},
+    {.name = "move",
+     .kind = OPT_BOOL,
+     .text = "give the named member a new address, and keep its data"},
+    {.name = "remove", .kind = OPT_BOOL, .text = "delete the named member from the directory"},
+    {.name = "rebuild",
+     .kind = OPT_BOOL,
+     .text = "after losing the majority: the first named member keeps its data, the others join "
+             "it, and unnamed ones are removed"},
 };
 
 const struct ctl_command init_commands[] = {
     {"init", "write the certificates and settings of a secure cluster",
      "<dir> <name>=<host>[:<port>[:<peer-port>]][,<host>...]...",
-     "Writes a folder for each member, and prints the next steps. It needs no network.\n"
-     "   Run it again with another member to add that one. The port is 2379 by default, and the\n"
-     "   peer port is the next one. Hosts after a comma go only into the certificate.\n\n"
-     "   $ copse init prod m1=10.0.0.1 m2=10.0.0.2 m3=db3.example.com",
-     DEFS(init_defs), .run = init_run},
+     "Writes a directory for each member, and prints the commands to run next. It changes only\n"
+     "   local files. Run it again to add or change a member. The port is 2379 by default, and\n"
+     "   the peer port is the next one. Hosts after a comma go only into the certificate.",
+     DEFS(init_defs), .run = init_run,
+     .examples = {"init prod m1=10.0.0.1 m2=10.0.0.2 m3=db3.example.com",
+                  "init prod --replace m3"}},
     {0},
 };

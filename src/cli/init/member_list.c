@@ -167,15 +167,27 @@ static bool shares_port(const struct planned_member *a, const struct planned_mem
     return false;
 }
 
-static int add(struct member_list *list, const struct planned_member *m, size_t known,
-               struct err *e)
+bool planned_member_same_address(const struct planned_member *a, const struct planned_member *b)
+{
+    return strcmp(a->host, b->host) == 0 && memcmp(a->ports, b->ports, sizeof(a->ports)) == 0;
+}
+
+const struct planned_member *member_list_find(const struct member_list *list, struct span name)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (span_eq(span_of(list->members[i].name), name))
+            return &list->members[i];
+    return NULL;
+}
+
+int member_list_append(struct member_list *list, const struct planned_member *m, size_t known,
+                       struct err *e)
 {
     for (size_t i = 0; i < list->n; i++) {
         const struct planned_member *other = &list->members[i];
         bool same_name = strcmp(other->name, m->name) == 0;
 
-        if (i < known && same_name && strcmp(other->host, m->host) == 0 &&
-            memcmp(other->ports, m->ports, sizeof(m->ports)) == 0) {
+        if (i < known && same_name && planned_member_same_address(other, m)) {
             if (m->extra.text[0] == '\0' || strcmp(m->extra.text, other->extra.text) == 0)
                 return 0;
             return err_set(e, ERR_USAGE,
@@ -183,8 +195,8 @@ static int add(struct member_list *list, const struct planned_member *m, size_t 
                            "run init with --renew");
         }
         if (same_name)
-            return err_set(e, ERR_USAGE, "there is a member %s already, at %s", m->name,
-                           other->host);
+            return err_set(e, ERR_USAGE, "there is a member %s already, at %s%s", m->name,
+                           other->host, i < known ? ". To change its address, add --move" : "");
         if (shares_port(m, other))
             return err_set(e, ERR_USAGE,
                            "%s uses ports %u and %u of this host; choose others, as in "
@@ -201,7 +213,7 @@ int member_list_add(struct member_list *list, struct span word, size_t known, st
 {
     struct planned_member m = {0};
 
-    if (read_member(&m, word, e) != 0 || add(list, &m, known, e) != 0)
+    if (read_member(&m, word, e) != 0 || member_list_append(list, &m, known, e) != 0)
         return err_wrap(e, "%.*s", (int)num_min(word.len, 100), word.ptr);
     return 0;
 }
@@ -233,7 +245,8 @@ static void add_host(struct buf *out, const struct planned_member *m)
 
 void member_list_write(struct buf *out, const struct member_list *list)
 {
-    buf_lit(out, "# For copse init. Delete the line of a member that you have removed.\n");
+    buf_lit(out,
+            "# The members of the cluster. copse init keeps this list; see copse-members(1).\n");
     for (size_t i = 0; i < list->n; i++) {
         const struct planned_member *m = &list->members[i];
 
@@ -251,6 +264,14 @@ void planned_member_url(struct buf *out, const struct planned_member *m, enum me
     buf_lit(out, "https://");
     add_host(out, m);
     buf_printf(out, ":%u", m->ports[port]);
+}
+
+void member_list_client_urls(struct buf *out, const struct member_list *list)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        buf_add(out, ",", i > 0);
+        planned_member_url(out, &list->members[i], CLIENT_PORT);
+    }
 }
 
 bool planned_member_is_local(const struct planned_member *m)

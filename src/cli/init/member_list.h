@@ -40,11 +40,19 @@ int extra_hosts_read(struct extra_hosts *out, struct span text, struct err *e) C
  * adds nothing. Returns ERR_USAGE with the reason. */
 int member_list_add(struct member_list *list, struct span word, size_t known,
                     struct err *e) CP_MUST_CHECK;
+/* The same for a member that has been read already. */
+int member_list_append(struct member_list *list, const struct planned_member *m, size_t known,
+                       struct err *e) CP_MUST_CHECK;
+/* Returns NULL if no member has this name. */
+const struct planned_member *member_list_find(const struct member_list *list, struct span name);
 /* Adds a member for each line. The line *=HOST,... has the extra hosts of all. Lines that are empty
  * or begin with # are passed over. */
 int member_list_read(struct member_list *list, struct span text, struct err *e) CP_MUST_CHECK;
 /* Appends the text that member_list_read takes. */
 void member_list_write(struct buf *out, const struct member_list *list);
+/* Appends the client URLs, separated by commas. */
+void member_list_client_urls(struct buf *out, const struct member_list *list);
+bool planned_member_same_address(const struct planned_member *a, const struct planned_member *b);
 void planned_member_url(struct buf *out, const struct planned_member *m, enum member_port port);
 /* Whether only its own machine can reach it. */
 bool planned_member_is_local(const struct planned_member *m);

@@ -3,10 +3,7 @@
 #include "cli/init/certificates.h"
 #include "client/program/shell.h"
 
-#define EXPORT_ENDPOINTS "export COPSE_ENDPOINTS="
-
-/* Appends DIR/SUBFOLDER/NAME as one word of a shell. */
-static void add_path(struct buf *out, const char *dir, const char *subfolder, const char *name)
+void settings_path(struct buf *out, const char *dir, const char *subfolder, const char *name)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
                                 "/._-+";
@@ -24,210 +21,100 @@ static void add_path(struct buf *out, const char *dir, const char *subfolder, co
     buf_printf(out, "/%s%s%s", subfolder, subfolder[0] != '\0' ? "/" : "", name);
 }
 
-/* ---- files ---- */
-
-static void add_urls(struct buf *out, const struct planned_member *m, enum member_port port,
-                     const char *listen_key, const char *advertise_key)
+/* Gives each line that begins with `key` this value, or appends such a line. In YAML, where a key
+ * ends in a colon, the old value includes the indented lines after it. Frees `value`. */
+static void set_line(struct buf *text, const char *key, struct buf *value)
 {
-    buf_printf(out, "%s: ", listen_key);
-    if (m->address_bytes > 0)
-        planned_member_url(out, m, port);
-    else
-        buf_printf(out, "https://0.0.0.0:%u", m->ports[port]);
-    buf_printf(out, "\n%s: ", advertise_key);
-    planned_member_url(out, m, port);
-    buf_char(out, '\n');
-}
+    struct buf before = *text;
+    bool is_yaml = strchr(key, ':') != NULL, is_set = false, in_old_value = false;
+    const char *gap = is_yaml ? " " : "";
 
-static void add_cluster(struct buf *out, const struct member_list *list, size_t n)
-{
-    for (size_t i = 0; i < n; i++) {
-        buf_printf(out, "%s%s=", i > 0 ? "," : "", list->members[i].name);
-        planned_member_url(out, &list->members[i], PEER_PORT);
+    *text = (struct buf){0};
+    for (struct span rest = buf_as_span(&before); rest.len > 0;) {
+        struct span line = span_cut(&rest, '\n');
+
+        if (span_starts(line, span_of(key))) {
+            buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
+            is_set = true;
+            in_old_value = is_yaml;
+        } else if (line.len == 0) {
+            buf_char(text, '\n');
+        } else if (!in_old_value || line.ptr[0] != ' ') {
+            buf_printf(text, "%.*s\n", (int)line.len, line.ptr);
+            in_old_value = false;
+        }
     }
+    if (!is_set)
+        buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
+    buf_fini(&before);
+    buf_fini(value);
 }
 
-void settings_member(struct buf *out, const struct member_list *list, size_t self, bool joins,
-                     const char *root_hash)
+void settings_member(struct buf *yaml, const struct planned_member *m, const char *root_hash)
 {
-    const struct planned_member *m = &list->members[self];
-
-    buf_printf(out,
+    buf_printf(yaml,
                "# Made by copse init; see copse.conf(5). Start the server in this directory.\n"
-               "name: \"%s\"\n",
-               m->name);
-    add_urls(out, m, CLIENT_PORT, "listen-client-urls", "advertise-client-urls");
-    add_urls(out, m, PEER_PORT, "listen-peer-urls", "initial-advertise-peer-urls");
-    buf_lit(out, "initial-cluster: ");
-    add_cluster(out, list, joins ? self + 1 : list->n);
-    buf_printf(out,
-               "\ninitial-cluster-state: %s\n\n"
+               "name: \"%s\"\n\n"
                "cert-file: cert.pem\n"
                "key-file: key.pem\n"
                "peer-cert-file: cert.pem\n"
                "peer-key-file: key.pem\n"
                "peer-trusted-ca-file: ca.pem\n"
                "peer-cert-allowed-cn: " MEMBER_COMMON_NAME "\n\n"
-               "# Accounts stay on. This is the hash of root's first password.\n"
-               "auth-root-hash: \"%s\"\n",
-               joins ? "existing" : "new", root_hash);
+               "# Keeps authentication enabled. This is the hash of root's first password.\n"
+               "auth-root-hash: \"%s\"\n\n",
+               m->name, root_hash);
 }
 
-static void add_endpoints(struct buf *out, const struct member_list *list)
+static void set_urls(struct buf *yaml, const struct planned_member *m, enum member_port port,
+                     const char *listen_key, const char *advertise_key)
 {
-    for (size_t i = 0; i < list->n; i++) {
-        buf_add(out, ",", i > 0);
-        planned_member_url(out, &list->members[i], CLIENT_PORT);
+    struct buf listen = {0}, advertise = {0};
+
+    if (m->address_bytes > 0)
+        planned_member_url(&listen, m, port);
+    else
+        buf_printf(&listen, "https://0.0.0.0:%u", m->ports[port]);
+    planned_member_url(&advertise, m, port);
+    set_line(yaml, listen_key, &listen);
+    set_line(yaml, advertise_key, &advertise);
+}
+
+void settings_set_urls(struct buf *yaml, const struct planned_member *m)
+{
+    set_urls(yaml, m, CLIENT_PORT, "listen-client-urls:", "advertise-client-urls:");
+    set_urls(yaml, m, PEER_PORT, "listen-peer-urls:", "initial-advertise-peer-urls:");
+}
+
+void settings_set_cluster(struct buf *yaml, const struct member_list *list, size_t n, bool exists)
+{
+    struct buf members = {0}, state = {0};
+
+    for (size_t i = 0; i < n; i++) {
+        buf_printf(&members, "%s%s=", i > 0 ? "," : "", list->members[i].name);
+        planned_member_url(&members, &list->members[i], PEER_PORT);
     }
+    buf_span(&state, span_of(exists ? "existing" : "new"));
+    set_line(yaml, "initial-cluster:", &members);
+    set_line(yaml, "initial-cluster-state:", &state);
 }
 
-static void add_export(struct buf *out, const struct member_list *list)
+void settings_shell(struct buf *env, const char *dir)
 {
-    buf_lit(out, EXPORT_ENDPOINTS "'");
-    add_endpoints(out, list);
-    buf_lit(out, "'\n");
+    buf_lit(env, "# Read this with the shell's \".\" to use copse as root.\n"
+                 "export COPSE_CLIENT_CA_FILE=");
+    settings_path(env, dir, "", "ca.pem");
+    buf_lit(env, "\nexport COPSE_USERNAME=root\nexport COPSE_PASSWORD_FILE=");
+    settings_path(env, dir, "admin", "password");
+    buf_char(env, '\n');
 }
 
-void settings_shell_update(struct buf *out, const struct member_list *list, struct span before)
+void settings_set_endpoints(struct buf *env, const struct member_list *list)
 {
-    bool is_set = false;
+    struct buf quoted = {0};
 
-    while (before.len > 0) {
-        struct span line = span_cut(&before, '\n');
-
-        if (span_starts(line, SPAN(EXPORT_ENDPOINTS))) {
-            add_export(out, list);
-            is_set = true;
-        } else {
-            buf_printf(out, "%.*s\n", (int)line.len, line.ptr);
-        }
-    }
-    if (!is_set)
-        add_export(out, list);
-}
-
-void settings_shell(struct buf *out, const struct member_list *list, const char *dir)
-{
-    buf_lit(out, "# Read this with the shell's \".\" to use copse as root.\n");
-    add_export(out, list);
-    buf_lit(out, "export COPSE_CLIENT_CA_FILE=");
-    add_path(out, dir, "", "ca.pem");
-    buf_lit(out, "\nexport COPSE_USERNAME=root\nexport COPSE_PASSWORD_FILE=");
-    add_path(out, dir, "admin", "password");
-    buf_char(out, '\n');
-}
-
-/* ---- steps ---- */
-
-static void add_target(struct buf *out, const struct planned_member *m)
-{
-    buf_printf(out, m->address_bytes == sizeof(struct in6_addr) ? " '[%s]'" : " %s", m->host);
-    buf_lit(out, ":/etc/copse/");
-}
-
-/* A machine has one service, so members that share a host are started by hand. */
-static bool is_service(const struct member_list *list, const struct planned_member *m)
-{
-    for (size_t i = 0; i < list->n; i++)
-        if (&list->members[i] != m && strcmp(list->members[i].host, m->host) == 0)
-            return false;
-    return !planned_member_is_local(m);
-}
-
-static void add_start(struct buf *out, const struct member_list *list, size_t self, const char *dir)
-{
-    const struct planned_member *m = &list->members[self];
-
-    if (!is_service(list, m)) {
-        buf_lit(out, "  (cd ");
-        add_path(out, dir, "", m->name);
-        buf_printf(out, " && copse serve --config-file copse.yaml) &  # on %s\n", m->host);
-        return;
-    }
-    buf_printf(out, "  ssh %s install -d /etc/copse && scp -r ", m->host);
-    add_path(out, dir, m->name, ".");
-    add_target(out, m);
-    /* enable --now would leave a server running that has the old settings. */
-    buf_printf(out, " && ssh %s 'systemctl enable copse && systemctl restart copse'\n", m->host);
-}
-
-static void add_sign_in(struct buf *out, const char *dir)
-{
-    buf_lit(out, "  . ");
-    add_path(out, dir, "admin", "env");
-}
-
-void settings_steps_found(struct buf *out, const struct member_list *list, const char *dir)
-{
-    if (list->n > 1 && is_service(list, &list->members[0]))
-        buf_lit(out, "If the service has run on a machine before, stop it there, and move "
-                     "/var/lib/copse/member away.\nWith its old data, it would not join the "
-                     "others.\n\n");
-    buf_lit(out, "Start the members, in any order. A service needs root:\n\n");
-    for (size_t i = 0; i < list->n; i++)
-        add_start(out, list, i, dir);
-    buf_lit(out, "\nThen sign in:\n\n");
-    add_sign_in(out, dir);
-    buf_lit(out, " && copse status\n\nOther machines need only ");
-    add_path(out, dir, "", "ca.pem");
-    buf_lit(out, ". Keep ");
-    add_path(out, dir, "", "admin");
-    buf_lit(out, " safe: it has the authority's key and root's password.\n");
-}
-
-void settings_step_outgrow(struct buf *out, const struct member_list *list, const char *dir)
-{
-    static const char edit[] = "sed -i '/^initial-cluster-state:/s/new/existing/' ";
-    const struct planned_member *m = &list->members[0];
-
-    buf_printf(out,
-               "First tell %s that it is no longer alone. Otherwise it would found a second, empty "
-               "cluster\nif it lost its data. To wipe all members and begin again, set the state "
-               "back to new.\n\n  %s",
-               m->name, edit);
-    add_path(out, dir, m->name, "copse.yaml\n");
-    if (is_service(list, m))
-        buf_printf(out, "  ssh %s \"%s/etc/copse/copse.yaml && systemctl restart copse\"\n",
-                   m->host, edit);
-    buf_char(out, '\n');
-}
-
-void settings_steps_join(struct buf *out, const struct member_list *list, size_t first,
-                         const char *dir)
-{
-    buf_lit(out, "Add one member at a time, and wait until copse status shows it up:\n\n");
-    add_sign_in(out, dir);
-    buf_char(out, '\n');
-    for (size_t i = first; i < list->n; i++) {
-        buf_printf(out, "  copse member add %s '", list->members[i].name);
-        planned_member_url(out, &list->members[i], PEER_PORT);
-        buf_lit(out, "'\n");
-        add_start(out, list, i, dir);
-    }
-    buf_lit(out,
-            "\nThe settings that member add prints are in copse.yaml already. If it prints "
-            "fewer members,\ncorrect initial-cluster there, and delete the lost members from "
-            "admin/members.\n"
-            "A running pull or register finds the new members by itself. After a restart it "
-            "knows only\nthe endpoints in its settings, so put these there on each machine.\n");
-    add_path(out, dir, "admin", "env");
-    buf_lit(out, " has them already.\n\n  ");
-    add_endpoints(out, list);
-    buf_char(out, '\n');
-}
-
-void settings_steps_renew(struct buf *out, const struct member_list *list, const char *dir)
-{
-    buf_lit(out, "Copy cert.pem and ca.pem to each member. It takes them up while it runs.\n");
-    for (size_t i = 0; i < list->n; i++) {
-        const struct planned_member *m = &list->members[i];
-
-        if (!is_service(list, m))
-            continue;
-        buf_lit(out, "  scp ");
-        add_path(out, dir, m->name, "cert.pem ");
-        add_path(out, dir, m->name, "ca.pem");
-        add_target(out, m);
-        buf_char(out, '\n');
-    }
+    buf_char(&quoted, '\'');
+    member_list_client_urls(&quoted, list);
+    buf_char(&quoted, '\'');
+    set_line(env, "export COPSE_ENDPOINTS=", &quoted);
 }

@@ -1,4 +1,5 @@
-/* The texts that copse init writes and prints. Pure: all functions append to `out`. */
+/* The texts that copse init writes. Pure. In a file that exists, only the lines that init must
+ * change are replaced, because the user may have edited the rest. */
 #pragma once
 
 #include "cli/init/member_list.h"
@@ -8,18 +9,15 @@
     "# The unit copse.service reads this file in /etc/copse.\n"                                    \
     "COPSE_CONFIG_FILE=/etc/copse/copse.yaml\n"
 
-/* copse.yaml of member number `self`. One that `joins` finds the members before it running. */
-void settings_member(struct buf *out, const struct member_list *list, size_t self, bool joins,
-                     const char *root_hash);
-/* admin/env. `dir` is absolute. */
-void settings_shell(struct buf *out, const struct member_list *list, const char *dir);
-/* Appends the text `before` of admin/env, with the endpoints of `list` in place of its own. */
-void settings_shell_update(struct buf *out, const struct member_list *list, struct span before);
+/* Appends the lines of copse.yaml that never change. The next two functions set the others. */
+void settings_member(struct buf *yaml, const struct planned_member *m, const char *root_hash);
+void settings_set_urls(struct buf *yaml, const struct planned_member *m);
+/* The cluster consists of the first `n` members of `list`. */
+void settings_set_cluster(struct buf *yaml, const struct member_list *list, size_t n, bool exists);
 
-/* The next steps: for a new cluster, for the members from number `first` on, and after --renew. */
-void settings_steps_found(struct buf *out, const struct member_list *list, const char *dir);
-void settings_steps_join(struct buf *out, const struct member_list *list, size_t first,
-                         const char *dir);
-void settings_steps_renew(struct buf *out, const struct member_list *list, const char *dir);
-/* The step that comes before settings_steps_join if the first member has been the only one. */
-void settings_step_outgrow(struct buf *out, const struct member_list *list, const char *dir);
+/* Appends the lines of admin/env that never change. `dir` is absolute. */
+void settings_shell(struct buf *env, const char *dir);
+void settings_set_endpoints(struct buf *env, const struct member_list *list);
+
+/* Appends DIR/SUBFOLDER/NAME as one word of a shell. `subfolder` may be empty. */
+void settings_path(struct buf *out, const char *dir, const char *subfolder, const char *name);

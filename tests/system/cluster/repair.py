@@ -39,7 +39,7 @@ def add_again(p, name):
 
 
 def go_on_alone(p, survivor, *lost):
-    """Steps 1 to 3 of "The majority is lost"."""
+    """Steps 1 to 4 of "The majority is lost"."""
     for m in lost:
         m.kill()
     assert survivor.stop() == 0
@@ -47,13 +47,10 @@ def go_on_alone(p, survivor, *lost):
     refusal = survivor.ask("GET", "/v2/keys/a")
     assert refusal.status == 503 and "needs a leader" in refusal.text and "auth-root-hash" not in refusal.text, refusal
     assert survivor.stop() == 0
+    assert p.shell("copse init prod --rebuild " + survivor.name).returncode == 0
     survivor.launch(None, COPSE_FORCE_NEW_CLUSTER="true").wait_healthy()
     assert survivor.stop() == 0
     survivor.start()
-    with open(p.path("admin", "members"), encoding="ascii") as f:
-        lines = [line for line in f if not line.startswith(tuple(m.name + "=" for m in lost))]
-    with open(p.path("admin", "members"), "w", encoding="ascii") as f:
-        f.writelines(lines)
     for m in lost:
         shutil.rmtree(m.folder)
     assert "member.alone" not in survivor.log()

@@ -169,6 +169,7 @@ def test_init(bench):
     bench.run(COPSE, "init", "cluster", "m1=127.0.0.1")
     bench.run(COPSE, "init", "cluster", "m2=127.0.0.2")
     bench.run(COPSE, "init", "--renew", "cluster")
+    bench.run(COPSE, "init", "cluster", "--rebuild", "m2=127.0.0.3")
     bench.has_seen("create cluster", "create cluster/m2", "create cluster/admin/ca-key.pem.new")
 
 

@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 from lib import forks
-from lib.harness import Skipped, run
+from lib.harness import Skipped, needs, run
 from lib.member import environment
 
 
@@ -86,7 +86,7 @@ def test_mistakes_leave_nothing_behind(top):
             ("p a=h --days 0", "--days takes"), ("p a=h --days 36526", "--days takes"), ("p --renew", "no cluster"), ("p/q a=h", "create p/q")]:
         done = init(top, *words.split(), status=1)
         assert text in done.stderr and not done.stdout and not os.listdir(top), done
-    assert "2 members survive no more" in init(top, "p", "a" * 63 + "=" + "h." * 126 + "h", "b=h:65534", "--days", "36525").stderr
+    assert "with 2 members, both must run" in init(top, "p", "a" * 63 + "=" + "h." * 126 + "h", "b=h:65534", "--days", "36525").stderr
     assert "loopback" in init(top, "q", "a=127.0.0.1", "b=h", "c=i").stderr
     assert "is not empty" in init(top, ".", "a=h", status=1).stderr
 
@@ -104,7 +104,7 @@ def test_later_runs_overwrite_only_certificates(top):
         f.write(before["p/admin/members"] + "\n")
     assert "copse member add b 'https://i:2380'" in init(top, "p", "a=h", "b=i", "c=j").stdout
     after = contents(top)
-    assert changed(before, after) & set(before) == {"p/admin/members", "p/admin/env"}
+    assert changed(before, after) & set(before) == {"p/admin/members", "p/admin/env", "p/a/copse.yaml"}
     assert "initial-cluster: a=https://h:2380,b=https://i:2380\ninitial-cluster-state: existing\n" in after["p/b/copse.yaml"]
 
     init(top, "p", "--renew")
@@ -160,7 +160,7 @@ def test_other_authorities_are_kept(top):
     pathlib.Path(top, "p/ca.pem").write_text(second + first["p/ca.pem"], encoding="ascii")
     pathlib.Path(top, "p/b/ca.pem").write_text(first["p/ca.pem"] + third, encoding="ascii")
     for _ in range(2):
-        assert init(top, "p", "--renew").stdout.count("keeps an authority") == 1
+        assert init(top, "p", "--renew").stdout.count("keeps a CA") == 1
         files = contents(top)
         assert files["p/ca.pem"].count("BEGIN") == 2 and files["p/ca.pem"].endswith(second) and first["p/ca.pem"] not in files["p/ca.pem"]
         assert files["p/a/ca.pem"] == files["p/ca.pem"] and files["p/b/ca.pem"] == files["p/ca.pem"] + third
@@ -182,13 +182,72 @@ def test_addition_names_the_new_endpoints(top):
 
 
 def test_a_single_member_is_told_that_it_gets_company(top):
-    assert "alone" not in init(top, "p", "a=h").stderr
-    done = init(top, "p", "b=i", "c=j")
-    here, there = re.findall(r"^  (.*)", done.stderr, re.M)
-    subprocess.run(here, shell=True, cwd=top, check=True)
-    assert "\ninitial-cluster-state: existing\n" in contents(top)["p/a/copse.yaml"] and "sed" not in done.stdout.split()
-    assert there == 'ssh h "%s && systemctl restart copse"' % here.replace("p/a/", "/etc/copse/")
-    assert "alone" not in init(top, "p", "d=k").stderr + init(top, "p", "--renew").stderr
+    assert "alone" not in init(top, "p", "a=h").stdout
+    before = contents(top)["p/a/copse.yaml"]
+    assert "no longer alone" in init(top, "p", "b=i", "c=j").stdout
+    assert contents(top)["p/a/copse.yaml"] == before.replace("state: new", "state: existing") != before
+    assert "alone" not in init(top, "p", "d=k").stdout + init(top, "p", "--renew").stdout
+
+
+def check_members(top, **hosts):
+    """The list, the endpoints and the directories are those of these members."""
+    files = contents(top)
+    assert re.findall(r"^(\w+)=(\w+)", files["p/admin/members"], re.M) == list(hosts.items())
+    assert "ENDPOINTS='%s'\n" % ",".join("https://%s:2379" % host for host in hosts.values()) in files["p/admin/env"]
+    assert set(os.listdir(top + "/p")) == {"admin", "ca.pem", *hosts}
+    for name, host in hosts.items():
+        assert "\nadvertise-client-urls: https://%s:2379\n" % host in files["p/%s/copse.yaml" % name] and hosts_of(top, name)[0] == host
+
+
+def cluster_of(top, member):
+    """Returns the names in the member's initial-cluster, which must exist."""
+    cluster = re.search(r"^initial-cluster: (.*)\ninitial-cluster-state: existing$", contents(top)["p/%s/copse.yaml" % member], re.M)
+    return "".join(re.findall(r"(\w+)=", cluster[1]))
+
+
+def test_changes_of_members_keep_the_directory_right(top):
+    needs("openssl")
+    init(top, "p", "a=h,extra", "b=i", "c=j", "--extra-hosts", "lb", "--days", "825")
+    yaml = pathlib.Path(top, "p/a/copse.yaml")
+    edited = yaml.read_text("ascii").replace("initial-cluster: ", "initial-cluster:\n  ").replace("0.0.0.0:2379", "10.9.9.9:2379")
+    yaml.write_text(edited + "cors:\n  mine", "utf-8-sig", newline="\r\n")
+    before = contents(top)
+    init(top, "p", "--replace", "a")
+    check_members(top, b="i", c="j", a="h")
+    assert changed(before, contents(top)) == {"p/admin/members", "p/admin/env", "p/a/copse.yaml", "p/a/cert.pem"}
+    assert cluster_of(top, "a") == "bca" and "10.9.9.9" in yaml.read_text("ascii")
+
+    init(top, "p", "--move", "a=k")
+    check_members(top, b="i", c="j", a="k")
+    assert hosts_of(top, "a") == ["k", "extra", "lb"] and days_of(top, "a") == 825
+    assert yaml.read_text("ascii").endswith("\ncors:\n  mine\n") and yaml.stat().st_mode & 0o777 == 0o600
+
+    shutil.rmtree(top + "/p/a")
+    init(top, "p", "--rebuild", "c=l", "d=i", "a")
+    check_members(top, c="l", d="i", a="k")
+    assert [cluster_of(top, name) for name in "cda"] == ["cda", "cd", "cda"]
+
+    init(top, "p", "--remove", "d")
+    check_members(top, c="l", a="k")
+    pathlib.Path(top, "p/a/a.copse").mkdir()
+    init(top, "p", "--remove", "a")
+    assert os.listdir(top + "/p/a") == ["a.copse"]
+
+
+def test_a_wrong_change_of_members_changes_nothing(top):
+    for words in "p a=h b=i c=j", "two a=h b=i", "one a=h":
+        init(top, *words.split())
+    before = contents(top)
+    for words, text in [
+            ("p --remove", "Give a directory"), ("q --remove a", "no cluster"), ("p --remove --move a", "either --move or --remove"),
+            ("p --remove ../one", "no member of this name"), ("p --remove a b", "one member at a time"), ("one --remove a", "only member"),
+            ("p --remove a --days 3", "leave out --days"), ("p --replace a=k", "only the member's name"),
+            ("two --replace a", "The majority is lost"), ("one --replace a", "Restore a backup"), ("p --move a", "new address"),
+            ("p --move a=h", "new address"), ("p --move a=i", "b uses ports"), ("p --move a=k --extra-hosts x", "give --renew"),
+            ("p --rebuild d=k a", "no member of this name"), ("p --rebuild a d", "no member of this name"),
+            ("p --rebuild a b a", "a member a already"), ("p a=k", "add --move")]:
+        done = init(top, *words.split(), status=1)
+        assert text in done.stderr and not done.stdout and contents(top) == before, done
 
 
 def test_later_lines_of_env_see_the_endpoints(top):

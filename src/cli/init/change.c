@@ -1,0 +1,90 @@
+#include "cli/init/change.h"
+
+bool change_is_new_address(const struct planned_change *c, const struct planned_member *m)
+{
+    const struct planned_member *old = member_list_find(&c->before, span_of(m->name));
+
+    return old == NULL || !planned_member_same_address(old, m);
+}
+
+bool change_outgrows_one(const struct planned_change *c)
+{
+    return c->kind == CHANGE_ADD && c->before.n == 1;
+}
+
+/* `word` is NAME or NAME=HOST. */
+static const struct planned_member *find_old(const struct planned_change *c, const char *word)
+{
+    return member_list_find(&c->before, span_make(word, strcspn(word, "=")));
+}
+
+static int refuse_unknown(const char *word, struct err *e)
+{
+    return err_set(e, ERR_USAGE, "%.100s: admin/members lists no member of this name", word);
+}
+
+/* A member keeps its address and its extra hosts unless `word` has others. */
+static int append(struct planned_change *c, const char *word, struct err *e)
+{
+    const struct planned_member *old = find_old(c, word);
+
+    if (strchr(word, '=') == NULL)
+        return old != NULL ? member_list_append(&c->after, old, 0, e) : refuse_unknown(word, e);
+    if (member_list_add(&c->after, span_of(word), 0, e) != 0)
+        return e->code;
+
+    struct planned_member *added = &c->after.members[c->after.n - 1];
+
+    if (old != NULL && added->extra.text[0] == '\0')
+        added->extra = old->extra;
+    return 0;
+}
+
+/* Replaces, moves or removes the subject. */
+static int change_one(struct planned_change *c, const char *word, struct err *e)
+{
+    if (c->kind != CHANGE_MOVE && strchr(word, '=') != NULL)
+        return err_set(e, ERR_USAGE, "give only the member's name, %s", c->subject->name);
+    if (c->kind == CHANGE_REMOVE && c->before.n == 1)
+        return err_set(e, ERR_USAGE, "%s is the only member, so it cannot be removed", word);
+    if (c->kind == CHANGE_REPLACE && c->before.n < 3)
+        return err_set(e, ERR_USAGE,
+                       "the cluster has no majority without %s. See \"%s\" in repair.md", word,
+                       c->before.n == 1 ? "Restore a backup" : "The majority is lost");
+    for (size_t i = 0; i < c->before.n; i++)
+        if (&c->before.members[i] != c->subject)
+            c->after.members[c->after.n++] = c->before.members[i];
+    if (c->kind != CHANGE_REMOVE && append(c, word, e) != 0)
+        return e->code;
+    if (c->kind == CHANGE_MOVE && !change_is_new_address(c, &c->after.members[c->after.n - 1]))
+        return err_set(e, ERR_USAGE, "%s is at %s already. Give its new address as NAME=HOST",
+                       c->subject->name, c->subject->host);
+    c->first_joining = c->kind == CHANGE_REPLACE ? c->after.n - 1 : c->after.n;
+    return 0;
+}
+
+int change_read(struct planned_change *c, const char *const *words, size_t n, struct err *e)
+{
+    int rc = 0;
+
+    if (c->kind == CHANGE_RENEW && n > 0)
+        return err_set(e, ERR_USAGE, "--renew is for all members; give only the directory");
+    if (c->kind == CHANGE_ADD || c->kind == CHANGE_RENEW) {
+        c->after = c->before;
+        for (size_t i = 0; i < n && rc == 0; i++)
+            rc = member_list_add(&c->after, span_of(words[i]), c->before.n, e);
+        c->first_joining = c->before.n > 0 ? c->before.n : c->after.n;
+        return rc;
+    }
+    c->after.extra = c->before.extra;
+    c->subject = find_old(c, words[0]);
+    if (c->subject == NULL)
+        return refuse_unknown(words[0], e);
+    if (c->kind != CHANGE_REBUILD)
+        return n == 1 ? change_one(c, words[0], e)
+                      : err_set(e, ERR_USAGE, "change one member at a time");
+    for (size_t i = 0; i < n && rc == 0; i++)
+        rc = append(c, words[i], e);
+    c->first_joining = 1;
+    return rc;
+}

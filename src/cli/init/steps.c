@@ -1,0 +1,326 @@
+#include "cli/init/steps.h"
+
+#include "cli/init/settings.h"
+
+#define VARIABLES "/etc/default/copse"
+#define DATA      "/var/lib/copse"
+
+struct steps {
+    struct buf *out;
+    const struct planned_change *change;
+    const char *dir;
+};
+
+/* ---- single commands ---- */
+
+/* A machine has one service, so members that share a host are started by hand. */
+static bool is_service(const struct steps *s, const struct planned_member *m)
+{
+    const struct member_list *list = &s->change->after;
+
+    for (const struct planned_member *other = list->members; other < list->members + list->n;
+         other++)
+        if (strcmp(other->name, m->name) != 0 && strcmp(other->host, m->host) == 0)
+            return false;
+    return !planned_member_is_local(m);
+}
+
+/* Only for a service. A command that has single quotes must be safe in double ones. */
+static void on_host(const struct steps *s, const struct planned_member *m, const char *command)
+{
+    char quote = strchr(command, '\'') != NULL ? '"' : '\'';
+
+    if (is_service(s, m))
+        buf_printf(s->out, "  ssh %s %c%s%c\n", m->host, quote, command, quote);
+}
+
+/* Only for a member that is no service. */
+static void by_hand(const struct steps *s, const struct planned_member *m, const char *task)
+{
+    if (!is_service(s, m))
+        buf_printf(s->out, "  # %s: %s\n", m->name, task);
+}
+
+static void add_url(const struct steps *s, const struct planned_member *m, enum member_port port)
+{
+    buf_lit(s->out, " '");
+    planned_member_url(s->out, m, port);
+    buf_char(s->out, '\'');
+}
+
+/* Appends the last two words of an scp command. */
+static void add_copy(const struct steps *s, const struct planned_member *m, const char *name)
+{
+    settings_path(s->out, s->dir, m->name, name);
+    buf_printf(s->out, m->address_bytes == sizeof(struct in6_addr) ? " '[%s]'" : " %s", m->host);
+    buf_lit(s->out, ":/etc/copse/");
+}
+
+static void copy_files(const struct steps *s, const struct planned_member *m)
+{
+    if (!is_service(s, m))
+        return;
+    buf_lit(s->out, "  scp -r ");
+    add_copy(s, m, ".");
+    buf_char(s->out, '\n');
+}
+
+static void start(const struct steps *s, const struct planned_member *m)
+{
+    on_host(s, m, "systemctl enable --now copse");
+    if (is_service(s, m))
+        return;
+    buf_lit(s->out, "  (cd ");
+    settings_path(s->out, s->dir, "", m->name);
+    buf_printf(s->out, " && copse serve --config-file copse.yaml) &  # on %s\n", m->host);
+}
+
+static void stop(const struct steps *s, const struct planned_member *m)
+{
+    on_host(s, m, "systemctl disable --now copse");
+    by_hand(s, m, "stop its server, if that runs");
+}
+
+static void set_data_aside(const struct steps *s, const struct planned_member *m)
+{
+    stop(s, m);
+    on_host(s, m,
+            "[ ! -e " DATA "/member ] || mv " DATA "/member \"$(mktemp -d " DATA "/old-XXXX)\"");
+    by_hand(s, m, "move its data directory away, if it has one");
+}
+
+/* Begins a command that goes only to this member. */
+static void ask(const struct steps *s, const struct planned_member *m)
+{
+    buf_lit(s->out, "  copse --no-sync --endpoints");
+    add_url(s, m, CLIENT_PORT);
+}
+
+static void update_peer_url(const struct steps *s, const struct planned_member *asked,
+                            const struct planned_member *m)
+{
+    ask(s, asked);
+    buf_printf(s->out, " member update %s", m->name);
+    add_url(s, m, PEER_PORT);
+    buf_char(s->out, '\n');
+}
+
+/* ---- what all changes of members share ---- */
+
+static void begin(const struct steps *s)
+{
+    buf_lit(s->out, "The cluster has not changed yet. Run these commands one at a time, and repeat "
+                    "each copse status\nuntil all members are up. If a host has a --wal-dir, "
+                    "follow operate.md instead.\n");
+    if (s->change->kind != CHANGE_ADD && s->change->kind != CHANGE_REMOVE)
+        buf_printf(s->out,
+                   "If you have edited copse.yaml on a host, first make the same edits in %s, "
+                   "because scp replaces it.\n",
+                   s->dir);
+    buf_lit(s->out, "\n  . ");
+    settings_path(s->out, s->dir, "admin", "env\n");
+}
+
+static void clear_joining_hosts(const struct steps *s)
+{
+    const struct planned_change *c = s->change;
+
+    for (const struct planned_member *m = &c->after.members[c->first_joining];
+         m < c->after.members + c->after.n; m++) {
+        buf_printf(s->out, "\nSet any old data of %s aside:\n\n", m->name);
+        set_data_aside(s, m);
+    }
+}
+
+static void join(const struct steps *s, const struct planned_member *m)
+{
+    buf_printf(s->out, "\nLet %s join. Its copse.yaml has the settings that member add prints:\n\n",
+               m->name);
+    if (change_is_new_address(s->change, m))
+        on_host(s, m,
+                "[ ! -e " VARIABLES " ] || sed -i -E '/^\\s*(COPSE|ETCD)_"
+                "(NAME|INITIAL|DISCOVERY|FORCE|.*(PEER|CLIENT)_URLS)/d' " VARIABLES);
+    buf_printf(s->out, "  copse member add %s", m->name);
+    add_url(s, m, PEER_PORT);
+    buf_char(s->out, '\n');
+    copy_files(s, m);
+    start(s, m);
+    buf_lit(s->out, "  copse status\n");
+}
+
+static void update_endpoints(const struct steps *s)
+{
+    const struct planned_change *c = s->change;
+    bool differ = c->after.n != c->before.n;
+
+    for (size_t i = 0; i < c->after.n; i++)
+        differ = differ || change_is_new_address(c, &c->after.members[i]);
+    if (!differ)
+        return;
+    buf_lit(s->out,
+            "\nPut these endpoints into the settings of each client, and restart those that "
+            "reach no member.\n");
+    settings_path(s->out, s->dir, "admin", "env");
+    buf_lit(s->out, " has them already.\n\n  ");
+    member_list_client_urls(s->out, &c->after);
+    buf_char(s->out, '\n');
+}
+
+/* ---- procedures ---- */
+
+static void prepare_addition(const struct steps *s)
+{
+    const struct planned_member *first = &s->change->after.members[0];
+
+    if (change_outgrows_one(s->change)) {
+        buf_printf(s->out,
+                   "\nTell %s that it is no longer alone, or it would start a second cluster if it "
+                   "lost its data:\n\n",
+                   first->name);
+        on_host(s, first,
+                "sed -i '/^initial-cluster-state:/s/new/existing/' /etc/copse/copse.yaml");
+        on_host(s, first, "systemctl restart copse");
+        by_hand(s, first, "restart its server with the new copse.yaml");
+    }
+    clear_joining_hosts(s);
+    buf_lit(s->out, "  copse status\n");
+}
+
+static void prepare_replacement(const struct steps *s)
+{
+    clear_joining_hosts(s);
+    buf_printf(s->out, "  copse member remove %s\n", s->change->subject->name);
+}
+
+static void remove_member(const struct steps *s)
+{
+    buf_printf(s->out,
+               "  copse member remove %s\n\nOnce that has succeeded, set its data aside, if its "
+               "host still exists:\n\n",
+               s->change->subject->name);
+    set_data_aside(s, s->change->subject);
+    buf_lit(s->out, "  copse status\n");
+}
+
+static void move_member(const struct steps *s)
+{
+    const struct member_list *list = &s->change->after;
+    const struct planned_member *old = s->change->subject, *m = &list->members[list->n - 1];
+
+    /* The update cuts the member off before it could respond, unless it is the only one. */
+    update_peer_url(s, list->n > 1 ? &list->members[0] : old, m);
+    stop(s, old);
+    if (strcmp(old->host, m->host) != 0) {
+        buf_printf(s->out, "\nOnly if %s and %s are different machines, move the data:\n\n",
+                   old->host, m->host);
+        if (is_service(s, old) && is_service(s, m)) {
+            set_data_aside(s, m);
+            on_host(s, old, "touch " VARIABLES);
+            buf_printf(s->out,
+                       "  ssh %s tar -c -C / etc/default/copse etc/copse var/lib/copse/member | "
+                       "ssh %s tar -x -C /\n",
+                       old->host, m->host);
+            set_data_aside(s, old);
+        } else {
+            buf_printf(s->out, "  # %s: move its data directory, and leave no copy\n", m->name);
+        }
+    }
+    buf_printf(s->out, "\nStart %s at its new address:\n\n", m->name);
+    copy_files(s, m);
+    start(s, m);
+    buf_lit(s->out, "  copse status\n");
+}
+
+static void continue_alone(const struct steps *s)
+{
+    const struct planned_member *m = &s->change->after.members[0];
+
+    buf_printf(
+        s->out,
+        "\nAll members must be stopped and disabled, as \"The majority is lost\" in "
+        "repair.md says.\nThen let %s continue alone. The writes that it lacks are lost:\n\n",
+        m->name);
+    copy_files(s, m);
+    by_hand(s, m, "start its server once with --force-new-cluster, and stop it when it serves");
+    on_host(s, m, "echo COPSE_FORCE_NEW_CLUSTER=true >>" VARIABLES);
+    start(s, m);
+    on_host(s, m, "sed -i /^COPSE_FORCE_NEW_CLUSTER=/d " VARIABLES);
+    on_host(s, m, "systemctl restart copse");
+    ask(s, m);
+    buf_lit(s->out, " status\n");
+    if (change_is_new_address(s->change, m))
+        update_peer_url(s, m, m);
+    clear_joining_hosts(s);
+}
+
+static void change_members(const struct steps *s)
+{
+    static void (*const procedures[CHANGE_KINDS])(const struct steps *) = {
+        [CHANGE_ADD] = prepare_addition,   [CHANGE_REPLACE] = prepare_replacement,
+        [CHANGE_MOVE] = move_member,       [CHANGE_REMOVE] = remove_member,
+        [CHANGE_REBUILD] = continue_alone,
+    };
+    const struct planned_change *c = s->change;
+
+    begin(s);
+    procedures[c->kind](s);
+    for (size_t i = c->first_joining; i < c->after.n; i++)
+        join(s, &c->after.members[i]);
+    update_endpoints(s);
+}
+
+static void create_cluster(const struct steps *s)
+{
+    const struct member_list *list = &s->change->after;
+
+    if (list->n > 1 && is_service(s, &list->members[0]))
+        buf_lit(s->out, "If the service has run on a machine before, stop it there, and move " DATA
+                        "/member away.\nWith its old data, it would not join the others.\n\n");
+    buf_lit(s->out, "Start the members, in any order. A service needs root:\n\n");
+    for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
+        if (!is_service(s, m)) {
+            start(s, m);
+            continue;
+        }
+        buf_printf(s->out, "  ssh %s install -d /etc/copse && scp -r ", m->host);
+        add_copy(s, m, ".");
+        /* enable --now would leave a server running that has the old settings. */
+        buf_printf(s->out, " && ssh %s 'systemctl enable copse && systemctl restart copse'\n",
+                   m->host);
+    }
+    buf_lit(s->out, "\nThen log in:\n\n  . ");
+    settings_path(s->out, s->dir, "admin", "env");
+    buf_lit(s->out, " && copse status\n\nOther machines need only ");
+    settings_path(s->out, s->dir, "", "ca.pem");
+    buf_lit(s->out, ". Keep ");
+    settings_path(s->out, s->dir, "", "admin");
+    buf_lit(s->out,
+            " safe: it has root's password and the key of the certificate authority (CA).\n");
+}
+
+static void renew(const struct steps *s)
+{
+    const struct member_list *list = &s->change->after;
+
+    buf_lit(s->out, "Copy cert.pem and ca.pem to each member. No restart is needed.\n");
+    for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
+        if (!is_service(s, m))
+            continue;
+        buf_lit(s->out, "  scp ");
+        settings_path(s->out, s->dir, m->name, "cert.pem ");
+        add_copy(s, m, "ca.pem");
+        buf_char(s->out, '\n');
+    }
+}
+
+void steps_write(struct buf *out, const struct planned_change *c, const char *dir)
+{
+    const struct steps s = {.out = out, .change = c, .dir = dir};
+
+    if (c->before.n == 0)
+        create_cluster(&s);
+    else if (c->kind == CHANGE_RENEW)
+        renew(&s);
+    else
+        change_members(&s);
+}
