@@ -11,6 +11,8 @@ The last bold phrase before a block of `sh` names its hosts, and after commas it
 "wait until", the block is repeated until it succeeds. A step without a block links to another procedure. The procedure ends
 at the first line that is neither indented nor a step."""
 import dataclasses
+import os
+import pathlib
 import re
 import textwrap
 
@@ -76,3 +78,22 @@ def procedure_below(text, anchor):
         if found and re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") == anchor:
             return found.group(1)
     return None
+
+
+class Manual:
+    """The procedures of all pages. `procedures` has the page and the steps of each, by its name."""
+
+    def __init__(self):
+        self.pages = {path.name: path.read_text(encoding="utf-8") for path in sorted(pathlib.Path(os.environ["TOP_SRCDIR"], "doc").glob("*.md"))}
+        self.procedures = {name: (page, steps) for page, text in self.pages.items() for name, steps in procedures_of(text).items()}
+
+    def steps(self, name):
+        return self.procedures[name][1]
+
+    def linked(self, name, number):
+        """Returns the name of the procedure that a step links to."""
+        own_page, steps = self.procedures[name]
+        targets = (link.partition("#") for link in steps[number - 1].links)
+        names = [procedure_below(self.pages.get(page or own_page, ""), anchor) for page, _, anchor in targets]
+        assert any(names), "%s: step %d links to no procedure" % (name, number)
+        return next(filter(None, names))

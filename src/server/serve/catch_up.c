@@ -13,7 +13,7 @@ static void warn_of_open_access(const struct catch_up *c, const struct accounts 
         log_warn("auth.peer_port_is_open", LOG_S("urls", c->api->listen_peer_urls),
                  LOG_S("effect", "whoever reaches the peer port can act as a member, and needs no "
                                  "password to read or write every key"),
-                 LOG_S("do", "use https peer URLs with --peer-trusted-ca-file, as security.md "
+                 LOG_S("do", "use https peer URLs with --peer-trusted-ca-file, as secure-later.md "
                              "describes, or close the port with a firewall"));
 }
 

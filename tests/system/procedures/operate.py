@@ -1,4 +1,4 @@
-"""The procedures of doc/operate.md. Those that other procedures link to take their member as an argument."""
+"""The procedures of doc/operate.md and doc/proxy.md. Those that other procedures link to take their member as an argument."""
 from system.procedures.site import ADMIN, MACHINE, Member, succeeds
 from system.procedures.steps import Steps, address_of, procedure
 from system.week.systemd_machines import eventually, on, sh
@@ -7,11 +7,6 @@ from system.week.systemd_machines import eventually, on, sh
 def as_member(host):
     """For the procedures that need only a host."""
     return Member("", address_of(host), "", "")
-
-
-def listening_as(member):
-    """The example's URL for all addresses, with the member's scheme."""
-    return {"http://0.0.0.0": member.client_url.split(":")[0] + "://0.0.0.0"}
 
 
 def install(site, host):
@@ -39,7 +34,11 @@ def discover(site):
     eventually("curl -fs %s/readyz" % url)
     with Steps(site, "discovery") as steps:
         steps.cast(texts={"TOKEN-URL": steps.type(1)[ADMIN].strip()})
-        steps.type(2, 3, 4, 5)
+        steps.skip(2)
+        with Steps(site, "set-up-plain") as plain:
+            plain.type(1)
+            plain.skip(2, 3)
+        steps.type(3, 4, 5)
 
 
 def open_single_server(site):
@@ -54,14 +53,29 @@ def open_single_server(site):
 def set_data_aside(_, steps, host):
     assert steps.name == "set-data-aside"
     steps.cast(m1=as_member(host))
-    assert "member" not in steps.type()[address_of(host)].split()
+    steps.type()
+    on(address_of(host), "test ! -e /var/lib/copse/member")
 
 
 def update_endpoints(site, steps):
     assert steps.name == "update-endpoints"
     known = on(MACHINE, "grep ^endpoints: /etc/copse/pull/web.yaml")
-    steps.cast(conditions={"if its clients can no longer reach any member": not any(m.client_url in known for m in site.members)})
+    steps.cast(conditions={"if its clients reach no member": not any(m.client_url in known for m in site.members)})
     steps.type()
+
+
+def join(site, steps, member, is_new):
+    """A host that stays the same member gets no help, because the procedure must leave it its URLs and certificates."""
+    assert steps.name == "join"
+    steps.cast(m3=member, texts={"https://0.0.0.0": member.client_url.split(":")[0] + "://0.0.0.0"},
+               conditions={"if its name or address is new": is_new})
+    steps.type(1)
+    lacks_urls = is_new or not succeeds(member.host, "test -e /etc/default/copse")
+    steps.cast(conditions={"if it now lacks its name and URLs": lacks_urls})
+    steps.type(2)
+    for equip in site.equip if lacks_urls else ():
+        equip(member)
+    steps.type(3, 4, 5, 6)
 
 
 @procedure("own-wal-disk", when=lambda site: not all(site.has_wal_dir(m.host) for m in site.members))
@@ -77,22 +91,21 @@ def move_member(site, steps):
     old = site.random.choice(site.members)
     new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
     asked = site.random.choice([m for m in site.members if m != old] or [old])
-    steps.cast(m1=asked, m2=old, m5=new, hosts={"the new host": [new]},
-               conditions={"if copse has run there before": site.has_run_copse, "if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
+    steps.cast(m1=asked, m2=old, m5=new, hosts={"the new host": [new]}, conditions={"if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
+    steps.type(1, 2, 3)
     if new.host in site.servers:
-        steps.follow(1, set_data_aside)
-        steps.type(2, 3, 4)
-        steps.follow(5, set_data_aside)
+        steps.follow(4, set_data_aside)
+        steps.type(5)
+        steps.follow(6, set_data_aside)
     else:
-        steps.skip(1, 4, 5)
-        steps.type(2, 3)
+        steps.skip(4, 5, 6)
         site.change_address(old.host)
-    steps.type(6)
+    steps.type(7)
     for equip in site.equip:
         equip(new)
-    steps.type(7)
+    steps.type(8)
     site.members[site.members.index(old)] = new
-    steps.follow(8, update_endpoints)
+    steps.follow(9, update_endpoints)
 
 
 @procedure("begin-again", when=lambda site: site.has_first_password and site.accounts == (site.kind == "init"))
@@ -116,18 +129,12 @@ def remove_member(site, steps):
 
 
 @procedure("add-member", when=lambda site: site.spare_hosts())
-def add_member(site, steps, new=None):
-    new = new or site.new_member()
-    steps.cast(m1=site.members[0], m4=new, texts=listening_as(new),
-               conditions={"if `m1` is the only member": len(site.members) == 1, "if copse has run there before": site.has_run_copse})
-    steps.type(1)
-    steps.follow(2, set_data_aside)
+def add_member(site, steps):
+    new = site.new_member()
+    steps.cast(m1=site.members[0], m3=new, conditions={"if it is the only member": len(site.members) == 1})
+    steps.type(1, 2)
+    steps.follow(3, set_data_aside)
+    steps.type(4)
     site.members.append(new)
-    steps.type(3, 4, 5)
-    for equip in site.equip:
-        equip(new)
-    steps.type(6, 7)
-    if succeeds(MACHINE, "grep -F %s /etc/copse/pull/web.yaml" % new.client_url):
-        steps.skip(8)
-    else:
-        steps.follow(8, update_endpoints)
+    steps.follow(5, join, new, True)
+    steps.follow(6, update_endpoints)

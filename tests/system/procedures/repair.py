@@ -1,7 +1,7 @@
 """The procedures of doc/repair.md, each after its accident."""
 import re
 
-from system.procedures.operate import add_member, install, listening_as, set_data_aside, update_endpoints
+from system.procedures.operate import install, join, set_data_aside, update_endpoints
 from system.procedures.site import MACHINE
 from system.procedures.steps import procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
@@ -39,12 +39,6 @@ def newest(site, last_entries):
     return max((m for m in site.members if m.host in last_entries), key=term_and_index)
 
 
-def add_again(site, steps, number, members):
-    for member in members:
-        steps.follow(number, add_member, member)
-    steps.skip(number)
-
-
 @procedure("no-leader")
 def no_leader(site, steps):
     for member in majority_of(site):
@@ -54,12 +48,11 @@ def no_leader(site, steps):
 
 
 def replace(site, steps, member):
-    steps.cast(m3=member, texts=listening_as(member))
-    steps.follow(1, set_data_aside)
-    steps.type(2, 3, 4)
-    for equip in site.equip:
-        equip(member)
-    steps.type(5, 6)
+    steps.cast(m3=member)
+    steps.type(1)
+    steps.follow(2, set_data_aside)
+    steps.type(3)
+    steps.follow(4, join, member, False)
 
 
 @procedure("replace-member", when=lambda site: len(site.members) >= 3)
@@ -75,18 +68,23 @@ def replace_member(site, steps):
     replace(site, steps, member)
 
 
-def continue_alone(site, steps, with_data, chosen=None):
+def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
     steps.cast(hosts={"each member that you can reach": site.members, "each member that has its data": with_data})
     steps.type(1)
     last_entries = steps.type(2)
     chosen = chosen or newest(site, last_entries)
     others = [m for m in site.members if m != chosen]
-    steps.cast(m1=chosen)
+    words = " ".join(m.name + "=" + m.host if have_moved else m.name for m in [chosen, *others])
+    steps.cast(m1=chosen, texts={"m1 m2 m3": words},
+               conditions={"if `m1` has a new address": have_moved, "if the addresses differ from before": have_moved})
     steps.type(3, 4, 5)
-    site.members = [chosen]
     steps.follow(6, update_endpoints)
-    add_again(site, steps, 7, others)
-    steps.type(8)
+    steps.follow(7, set_data_aside)
+    site.members = [chosen]
+    steps.skip(8)  # there may be no others
+    for member in others:
+        site.members.append(member)
+        steps.follow(8, join, member, have_moved)
 
 
 @procedure("majority-lost", when=lambda site: len(site.members) >= 2)
@@ -102,22 +100,18 @@ def majority_lost(site, steps):
 @procedure("new-addresses")
 def new_addresses(site, steps):
     stop_one_by_one(site, site.random.sample(site.members, len(site.members)))
-    old = {m.name: m for m in site.members}
-    site.members = [m.at(site.change_address(m.host)) for m in site.members]
-    for member in site.members:
-        on(member.host, "systemctl start --no-block copse")
-    chosen = newest(site, steps.type(1))
-    others = [m for m in site.members if m != chosen]
-    steps.cast(m1=chosen, texts={"10.0.0.1:": old[chosen.name].host + ":", "10.0.1.1": chosen.host,
-                                 "https://10.0.1.1:2379": chosen.client_url, "https://10.0.1.1:2380": chosen.peer_url})
-    steps.type(2, 3)
-    for equip in site.equip:
-        equip(chosen)
-    steps.type(4, 5, 6)
-    site.members = [chosen]
-    steps.follow(7, update_endpoints)
-    add_again(site, steps, 8, others)
-    steps.type(9)
+    moved = []
+    for old in list(site.members):
+        new = old.at(site.change_address(old.host))
+        on(new.host, "systemctl start --no-block copse")
+        site.members = [new]  # each member has its own old address to replace
+        steps.cast(texts={"10.0.9.1": old.host})
+        steps.type(1)
+        for equip in site.equip:
+            equip(new)
+        moved.append(new)
+    site.members = moved
+    steps.follow(2, continue_alone, moved, None, True)
 
 
 @procedure("different-histories", when=lambda site: len(site.members) >= 3)
@@ -149,7 +143,6 @@ def different_histories(site, steps):
     steps.follow(3, replace, excluded)
     steps.follow(4, continue_alone, site.members, excluded)
     on(MACHINE, "systemctl start writer")
-    steps.type(5)
     sh("copse rm /other-history", status=0 if keeps_leader else 4)
 
 
@@ -160,19 +153,15 @@ def restore(site, steps, backup, since=None, reinstalled=()):
     steps.follow(2, set_data_aside)
     if since is not None:
         site.announce_loss(since)
-    steps.type(3, 4, 5, 6, 7)
-    assert "/written" in "".join(steps.type(8).values())
-
-
-def back_up(site):
-    since = site.now()
-    sh("copse backup monday.jsonl")
-    return since
+    steps.skip(7)  # the part `move` has Patroni
+    steps.type(3, 4, 5, 6, 8)
+    assert "/written" in "".join(steps.type(9).values())
 
 
 @procedure("restore")
 def restore_a_backup(site, steps):
-    since = back_up(site)
+    since = site.now()
+    sh("copse backup monday.jsonl")
     site.try_write()
     reinstalled = [m for m in site.members if site.kind == "init" and site.random.random() < 0.5]
     for member in reinstalled:
@@ -221,13 +210,12 @@ def files_deleted(site, steps):
     steps.follow(2, replace, member)
     steps.follow(3, continue_alone, [m for m in site.members if m != member])
     steps.follow(4, restore, "rescue.jsonl")
-    steps.type(5)
 
 
 @procedure("damaged-files")
 def damaged_files(site, steps):
     member = site.random.choice(site.members)
-    since = back_up(site)
+    since = site.now()
     for _ in range(10):
         site.try_write()
     on(member.host, "systemctl stop copse")
@@ -241,8 +229,8 @@ def damaged_files(site, steps):
     steps.follow(2, replace, member)
     steps.follow(3, continue_alone, [m for m in site.members if m != member])
     steps.type(4, status=1)
-    steps.follow(5, restore, "monday.jsonl", since)
-    steps.type(6)
+    steps.follow(5, restore, "salvaged.jsonl", since)
+    on(member.host, "rm -rf salvaged")
 
 
 @procedure("root-password", when=lambda site: site.accounts)

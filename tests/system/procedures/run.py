@@ -6,14 +6,13 @@ what the others have left behind. After each, all hosts reboot, and the cluster,
 
 A third field after KIND is the seed, which also draws the members that a procedure is typed for."""
 import importlib
-import pathlib
 import random
 import sys
 import time
 
 from system.procedures import operate
 from system.procedures.site import MACHINE, Site
-from system.procedures.steps import PAGES, PROCEDURES, Steps
+from system.procedures.steps import PROCEDURES, Steps
 from system.week.systemd_machines import attempt, ssh
 
 KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3)}
@@ -54,9 +53,8 @@ def run(site, name):
 
 
 def main(argument):
-    for page in PAGES:
-        if pathlib.Path(__file__).with_name(page).with_suffix(".py").exists():
-            importlib.import_module("system.procedures." + page.removesuffix(".md"))
+    for module in "repair", "security", "upgrade":
+        importlib.import_module("system.procedures." + module)
     if argument.isdigit():
         names, kind, seed = None, random.Random(argument).choice(sorted(KINDS)), argument
     else:

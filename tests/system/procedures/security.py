@@ -1,9 +1,10 @@
-"""The procedures of doc/security.md. Those that enable something leave it enabled, so later procedures meet it."""
+"""The procedures of doc/security.md and doc/secure-later.md. What they enable stays enabled, so later procedures meet it."""
 import contextlib
 import copy
 import dataclasses
 import json
 import pathlib
+import re
 
 from system.procedures.site import MACHINE
 from system.procedures.steps import Steps, procedure
@@ -70,10 +71,12 @@ def change_password(site, steps):
 
 def certify(site, member):
     """Gives a new or moved member of a cluster with plain settings its certificate."""
-    hosts = {m.name: m.host for m in [*site.members, member]}
-    known = ["%s=%s\n" % (name, host) for name, host in hosts.items() if pathlib.Path("certs", name).exists()]
-    pathlib.Path("certs/admin/members").write_text("".join(known), encoding="ascii")
-    sh("copse init certs " + ("--renew" if pathlib.Path("certs", member.name).exists() else member.name + "=" + member.host))
+    known = dict(re.findall(r"^(\w+)=([\d.]+)", pathlib.Path("certs/admin/members").read_text(encoding="ascii"), re.M))
+    for name, host in known.items():
+        if host == member.host and name != member.name:
+            sh("copse init certs --remove " + name)
+    if known.get(member.name) != member.host:
+        sh("copse init certs %s %s=%s" % ("--move" if member.name in known else "", member.name, member.host))
     alone = copy.copy(site)
     alone.members = [member]
     with Steps(alone, "make-certificates") as steps:

@@ -7,13 +7,11 @@ import shlex
 from typing import Callable
 
 from lib.harness import wait_for
-from lib.procedure import procedure_below, procedures_of
+from lib.procedure import Manual
 from system.procedures.site import ADMIN, MACHINE, Member, has_worked
 from system.week.systemd_machines import attempt, ssh
 
-PAGES = {name: pathlib.Path(os.environ["TOP_SRCDIR"], "doc", name).read_text(encoding="utf-8")
-         for name in ("operate.md", "repair.md", "security.md", "upgrade.md")}
-WRITTEN = {name: (page, steps) for page, text in PAGES.items() for name, steps in procedures_of(text).items()}
+MANUAL = Manual()
 ADDRESS = r"10\.0\.0\.\d(?!\d)"
 # A list in an example stands for all members: the form of an item, what separates the items, and a member's real item.
 LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.peer_url),
@@ -71,7 +69,7 @@ class Steps:
 
     def __init__(self, site, name):
         self.site, self.name = site, name
-        self.page, self.steps = WRITTEN[name]
+        self.page, self.steps = MANUAL.procedures[name]
         self.left = {step.number for step in self.steps}
         self.members, self.hosts, self.texts = {}, {}, {}
         self.conditions = {"after `copse init`": site.kind == "init", "with plain settings": site.kind == "plain",
@@ -107,12 +105,8 @@ class Steps:
         """For a step that links to another procedure: calls RUN(site, its steps, *ARGUMENTS) for each host on which the step applies.
         Without ARGUMENTS, a step for other hosts than your computer passes the host."""
         self.left.discard(number)
-        step = self.steps[number - 1]
-        targets = (link.partition("#") for link in step.links)
-        names = [procedure_below(PAGES.get(page or self.page, ""), anchor) for page, _, anchor in targets]
-        assert any(names), "%s: step %d links to no procedure" % (self.name, number)
-        for host, _ in self.turns(step.blocks[0]):
-            with Steps(self.site, next(filter(None, names))) as linked:
+        for host, _ in self.turns(self.steps[number - 1].blocks[0]):
+            with Steps(self.site, MANUAL.linked(self.name, number)) as linked:
                 run(self.site, linked, *(arguments or ([] if host == ADMIN else [host])))
 
     def skip(self, *numbers):

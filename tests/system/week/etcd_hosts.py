@@ -1,18 +1,20 @@
 """Hosts that run Debian's etcd, and an operator who types the procedures of doc/from-etcd.md on them."""
-import os
-import pathlib
+import re
 from collections.abc import Callable, Iterable
 from subprocess import CompletedProcess
 
 from lib.harness import wait_for
-from lib.procedure import procedures_of
+from lib.procedure import Manual
 
 MOVE, ANOTHER_BACKUP, GO_BACK = "move-from-etcd", "choose-another-backup", "go-back-to-etcd"
 COPY_SETTINGS, CHECK_SETTINGS, STOP_ETCD, BACK_UP, RESTORE, START, STATUS = 2, 4, 6, 7, 8, 9, 10  # steps of the move
-CONDITIONS = BY_VARIABLES, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES = (
-    "if etcd is configured by variables", "if etcd has a `--config-file`", "if etcd uses TLS", "if you use Patroni",
-    "if there are several members", "if it is the only member", "if copse has taken writes")
+CONDITIONS = BY_VARIABLES, BY_SCRIPT, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES, PLAIN = (
+    "if etcd is configured by variables", "if a shell script reads those variables", "if etcd has a `--config-file`", "if etcd uses TLS",
+    "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with plain settings")
+NEVER = "after `copse init`", "if it has a `--wal-dir`", "if its name or address is new", "if it now lacks its name and URLs"
 COMPUTER = "your computer"
+# A warning about a setting, except that the variables of the move win over the cluster in a settings file.
+COMPLAINT = re.compile(r"discovery\.|option\.(?!overridden flag=initial-cluster\S* winner=\S+ ignored=/etc/copse/copse.yaml)")
 TLS = {"CERT_FILE": "/etc/etcd/tls/cert.pem", "KEY_FILE": "/etc/etcd/tls/key.pem", "PEER_CERT_FILE": "/etc/etcd/tls/cert.pem",
        "PEER_KEY_FILE": "/etc/etcd/tls/key.pem", "PEER_TRUSTED_CA_FILE": "/etc/etcd/tls/ca.pem", "PEER_CLIENT_CERT_AUTH": "true"}
 
@@ -31,23 +33,32 @@ class Operator:
     """`run(host, command)` runs a block of the page. The last of `members` is the one on which the backup is made."""
 
     def __init__(self, run: Callable[[str, str], CompletedProcess], members: Iterable[str], *conditions: str):
-        page = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "from-etcd.md").read_text(encoding="utf-8")
-        self.procedures = procedures_of(page)
+        self.manual = Manual()
         self.run, self.members, self.conditions = run, list(members), set(conditions)
+        self.own_conditions: dict[str, set[str]] = {}  # those that hold only on one host
+        self.databases: list[str] = []
         self.texts: dict[str, str] = {}  # what this operator types in place of the page's text
 
-    def commands(self, name: str, number: int) -> list[tuple[str, str, bool]]:
-        """Returns the host, the command, and whether it is repeated until it succeeds."""
+    def commands(self, name: str, number: int, here: str = COMPUTER) -> list[tuple[str, str, bool]]:
+        """Returns the host, the command, and whether it is repeated until it succeeds. `here` has followed a link to this step."""
         hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "the server": self.members,
-                 "one database host": self.members[:1], COMPUTER: [COMPUTER]}
+                 "one database host": self.databases[:1], "each database host": self.databases, COMPUTER: [COMPUTER],
+                 "`m1`": [here], "`m3`": self.members[-1:]}
+        texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh m1": "ssh " + self.members[0], **self.texts}
         found = []
-        for block in self.procedures[name][number - 1].blocks:
-            assert set(block.conditions) <= set(CONDITIONS), block
+        for block in self.manual.steps(name)[number - 1].blocks:
+            assert set(block.conditions) <= {*CONDITIONS, *NEVER}, block
             command = block.command
-            for text, typed in {"in m1 m2;": f"in {' '.join(self.members[:-1])};", **self.texts}.items():
+            for text, typed in texts.items():
                 command = command.replace(text, typed)
-            if command and set(block.conditions) <= self.conditions:
-                found += [(host, command, block.waits) for host in hosts[block.hosts]]
+            for host in hosts[block.hosts]:
+                if not set(block.conditions) <= self.conditions | self.own_conditions.get(host, set()):
+                    continue
+                if command:
+                    found.append((host, command, block.waits))
+                else:
+                    linked = self.manual.linked(name, number)
+                    found += [item for step in self.manual.steps(linked) for item in self.commands(linked, step.number, host)]
         return found
 
     def attempt(self, name: str, number: int) -> dict[str, CompletedProcess]:
@@ -57,7 +68,7 @@ class Operator:
     def type(self, name: str, first: int = 1, last: int | None = None, on: Iterable[str] | None = None) -> str:
         """Types the steps from `first` to `last`, optionally only `on` some hosts. Returns all that they print."""
         printed = ""
-        for step in self.procedures[name][first - 1:last]:
+        for step in self.manual.steps(name)[first - 1:last]:
             for host, command, waits in self.commands(name, step.number):
                 if on is not None and host not in on:
                     continue

@@ -5,8 +5,10 @@ tools/try-systemd has the real ones, and Patroni."""
 import contextlib
 import itertools
 import json
+import os
 import re
 import shlex
+import shutil
 import ssl
 import subprocess
 import sys
@@ -17,9 +19,9 @@ from lib.background import Background
 from lib.client import JSON, Client
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.lan import Impossible, Lan
-from system.week.etcd_hosts import (AFTER_WRITES, ANOTHER_BACKUP, BACK_UP, BY_FILE, BY_VARIABLES, CHECK_SETTINGS, COMPUTER, COPY_SETTINGS,
-                                    GO_BACK, MOVE, RESTORE, SEVERAL, SINGLE, START, STATUS, STOP_ETCD, TLS, WITH_TLS, Operator, as_variables,
-                                    url_settings)
+from system.week.etcd_hosts import (AFTER_WRITES, ANOTHER_BACKUP, BACK_UP, BY_FILE, BY_VARIABLES, CHECK_SETTINGS, COMPLAINT, COMPUTER,
+                                    COPY_SETTINGS, GO_BACK, MOVE, RESTORE, SEVERAL, SINGLE, START, STATUS, STOP_ETCD, TLS, WITH_TLS, Operator,
+                                    as_variables, url_settings)
 
 # As Debian's unit, for which an end by SIGTERM is no failure.
 ETCD_UNIT = """#!/bin/sh
@@ -31,7 +33,13 @@ etcd $DAEMON_ARGS &
 wait
 """
 # The namespace has only one user, and each host's home directory is a directory of the test.
-SHELL = 'set -e; runuser() { shift 3; "$@"; }; scp() { cp -r "$2" "$LAN/${3%:}/"; }\n'
+SHELL = 'set -e; usermod() { :; }; scp() { cp -r "$2" "$LAN/${3%:}/"; }\n'
+SYSTEMD_RUN = """#!/bin/sh -ea
+for word; do
+    case $word in copse) exec "$@" ;; EnvironmentFile=*) . "${word#*=}" ;; COPSE_*) export "$word" ;; esac
+    shift
+done
+"""
 VERIFY = "copse verify /var/lib/etcd/default"
 DEBIAN_PYTHON = "/usr/bin/python3"
 WATCHER = """
@@ -143,7 +151,7 @@ class Site(contextlib.ExitStack):
         assert self.identities() == identities, (self.identities(), identities)
         for host in self.hosts:
             assert host.machine.pid("copse") and not host.machine.pid("etcd"), host.name
-            assert "option." not in host.machine.log("copse") and "discovery." not in host.machine.log("copse"), host.machine.log("copse")
+            assert not COMPLAINT.search(host.machine.log("copse")), host.machine.log("copse")
 
     def move(self):
         identities = self.identities()
@@ -242,8 +250,7 @@ def test_tls_accounts_and_a_yaml_file_there_and_back(lan):
         files = "  cert-file: {CERT_FILE}\n  key-file: {KEY_FILE}\n".format(**TLS)
         for host in site.hosts:
             host.tls_context = ssl.create_default_context(cafile=made / "ca.pem")
-            site.must(host, "mkdir /etc/etcd; cp -r %s /etc/etcd/tls; echo etcd:x:0:0::/:/bin/false >>/etc/passwd; echo copse:x:0: >>/etc/group"
-                      % (made / host.name))
+            site.must(host, "mkdir /etc/etcd; cp -r %s /etc/etcd/tls" % (made / host.name))
             settings = {**host.settings, "NAME": "x" + host.name, "DATA_DIR": "/var/lib/etcd/default", "INITIAL_CLUSTER_STATE": "new",
                         "INITIAL_CLUSTER": ",".join("x%s=%s" % (other.name, other.peer) for other in site.hosts)}
             (host.etc / "etcd/etcd.yaml").write_text(
@@ -480,11 +487,13 @@ def test_a_single_server_with_flags_there_and_back(lan):
 
 
 def main():
-    needs("etcd", "etcdctl")
+    needs("etcd", "etcdctl", "jq")
     with Lan() as lan:
         (lan.top / "bin/copse").unlink()
         page.write_patient_copse(lan.top / "bin/copse")
         lan.write("units/etcd", ETCD_UNIT).chmod(0o755)
+        lan.write("bin/systemd-run", SYSTEMD_RUN).chmod(0o755)
+        (lan.top / "bin/awk").symlink_to(os.path.realpath(shutil.which("awk")))  # the hosts have no /etc/alternatives
         lan.write("etc/enabled", "")
         try:
             lan.connect()

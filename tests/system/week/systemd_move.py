@@ -1,5 +1,11 @@
 """The part `move` of tools/try-systemd: Debian's etcd with TLS moves to copse and back, with the lines of doc/from-etcd.md.
-Patroni keeps its state there, and no write to its PostgreSQL may fail."""
+Patroni keeps its state there, and no write to its PostgreSQL may fail.
+
+The hosts are laid out as public guides to Patroni do, each in another way. On all, Patroni reads etcd's key through the group etcd.
+
+    m1  etcd has a unit in /etc, and a YAML file with values of several lines. Patroni's unit wants etcd
+    m2  etcd has a unit in /etc, whose shell reads lines with `export`. Patroni's unit requires etcd
+    m3  etcd has Debian's unit, and indented variables, one of which has several lines"""
 import collections
 import contextlib
 import json
@@ -10,19 +16,43 @@ from collections.abc import Iterator
 
 from lib.harness import wait_for
 from lib.loop import Loop, looping
-from system.week.etcd_hosts import (AFTER_WRITES, BY_VARIABLES, COMPUTER, GO_BACK, MOVE, RESTORE, SEVERAL, START, TLS, WITH_PATRONI, WITH_TLS,
-                                    Operator, as_variables, url_settings)
+from system.week.etcd_hosts import (AFTER_WRITES, BY_FILE, BY_SCRIPT, BY_VARIABLES, CHECK_SETTINGS, COMPLAINT, COMPUTER, COPY_SETTINGS,
+                                    GO_BACK, MOVE, PLAIN, RESTORE, SEVERAL, START, TLS, WITH_PATRONI, WITH_TLS, Operator, as_variables,
+                                    url_settings)
 from system.week.systemd_machines import MEMBERS, all_members_are_up, attempt, eventually, on, reboot, run_steps, sh, ssh, write
 
 ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate(MEMBERS, 1)}
-DATABASES = "m1", "m2"
+DATABASES = {"m1": "Wants", "m2": "Requires"}
+OWN_UNITS = {"m1": "/usr/bin/etcd --config-file /etc/etcd/etcd.yaml", "m2": "/bin/sh -c '. /etc/default/etcd; exec etcd'"}
+ETCD_UNIT = "[Service]\nType=notify\nUser=etcd\nExecStart=%s\n[Install]\nWantedBy=multi-user.target\n"
+ETCD_YAML = """name: m1
+data-dir:
+  /var/lib/etcd/default
+enable-v2: true
+listen-client-urls: {LISTEN_CLIENT_URLS}
+advertise-client-urls: {ADVERTISE_CLIENT_URLS}
+listen-peer-urls: {LISTEN_PEER_URLS}
+initial-advertise-peer-urls: {INITIAL_ADVERTISE_PEER_URLS}
+initial-cluster: "{INITIAL_CLUSTER}"
+initial-cluster-state: new
+initial-cluster-token: {INITIAL_CLUSTER_TOKEN}
+discovery-fallback: exit
+client-transport-security:
+  cert-file: {CERT_FILE}
+  key-file: {KEY_FILE}
+peer-transport-security:
+  cert-file: {CERT_FILE}
+  key-file: {KEY_FILE}
+  trusted-ca-file: {PEER_TRUSTED_CA_FILE}
+"""
 INSTALL = """tar -x -f /mnt/copse.tar.gz -C /usr/local --strip-components=1
 systemd-sysusers && systemd-tmpfiles --create copse.conf && systemctl daemon-reload"""
 PATRONICTL = "patronictl -c /etc/patroni/config.yml "
 PATRONI = """scope: shop
 name: {name}
 restapi: {{listen: "{address}:8008", connect_address: "{address}:8008"}}
-etcd: {{hosts: "10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379", protocol: https, cacert: /etc/patroni/ca.pem}}
+etcd: {{hosts: "10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379", protocol: https,
+       cacert: /etc/etcd/tls/ca.pem, cert: /etc/etcd/tls/cert.pem, key: /etc/etcd/tls/key.pem}}
 bootstrap:
   dcs: {{ttl: 30, loop_wait: 2, retry_timeout: 10}}
   initdb: [no-sync]
@@ -42,7 +72,9 @@ def run(host: str, command: str) -> subprocess.CompletedProcess:
     return attempt("set -e\n" + command if host == COMPUTER else ssh(host, "set -e\n" + command))
 
 
-OPERATOR = Operator(run, MEMBERS, SEVERAL, BY_VARIABLES, WITH_TLS, WITH_PATRONI, AFTER_WRITES)
+OPERATOR = Operator(run, MEMBERS, SEVERAL, PLAIN, WITH_TLS, WITH_PATRONI, AFTER_WRITES)
+OPERATOR.own_conditions = {"m1": {BY_FILE}, "m2": {BY_VARIABLES, BY_SCRIPT}, "m3": {BY_VARIABLES}}
+OPERATOR.databases = list(DATABASES)
 
 
 def identity() -> list[str]:
@@ -88,39 +120,65 @@ def only_runs(unit: str, other: str) -> None:
         on(host, f"systemctl is-active {unit} && ! systemctl is-active {other} && ! systemctl is-enabled {other}")
 
 
+def configure_etcd(host: str) -> None:
+    cluster = ",\\\n".join(f"{name}=https://{address}:2380" for name, address in ADDRESSES.items())
+    settings = {**url_settings("https", ADDRESSES[host]), **TLS, "INITIAL_CLUSTER": cluster, "INITIAL_CLUSTER_STATE": "new",
+                "INITIAL_CLUSTER_TOKEN": "shop", "DATA_DIR": "/var/lib/etcd/default"}
+    if host == "m1":
+        write(host, "/etc/etcd/etcd.yaml", ETCD_YAML.format(**settings).replace("\\\n", "\\\n  "))
+    elif host == "m2":
+        write(host, "/etc/default/etcd", as_variables({**settings, "NAME": host}).replace("ETCD_", "export ETCD_"))
+    else:
+        write(host, "/etc/default/etcd", as_variables(settings).replace("ETCD_", "  ETCD_"))
+    if host in OWN_UNITS:
+        write(host, "/etc/systemd/system/etcd.service", ETCD_UNIT % OWN_UNITS[host])
+
+
 def patroni_runs_on_etcd() -> None:
     for host in "admin", *MEMBERS:
         on(host, INSTALL)
     sh("copse init made " + " ".join(f"{name}={address}" for name, address in ADDRESSES.items()))
-    cluster = ",".join(f"{name}=https://{address}:2380" for name, address in ADDRESSES.items())
-    for host, address in ADDRESSES.items():
+    for host in MEMBERS:
         on(host, "mkdir -p /etc/etcd/tls")
         sh(f"scp made/{host}/*.pem {host}:/etc/etcd/tls/")
-        write(host, "/etc/default/etcd", as_variables({**url_settings("https", address), **TLS, "INITIAL_CLUSTER": cluster,
-                                                       "INITIAL_CLUSTER_STATE": "new", "DATA_DIR": "/var/lib/etcd/default"}))
+        configure_etcd(host)
         on(host, "chown -R etcd: /etc/etcd/tls && chmod -R go= /etc/etcd/tls && systemctl enable --now --no-block etcd")
     os.environ.update(COPSE_ENDPOINTS=",".join(f"https://{address}:2379" for address in ADDRESSES.values()),
                       COPSE_CLIENT_CA_FILE=os.path.abspath("made/ca.pem"))
     eventually("copse cluster-health")
-    for host in DATABASES:
+    for host, dependency in DATABASES.items():
         programs = on(host, "echo /usr/lib/postgresql/*/bin").strip()
         write(host, "/etc/patroni/config.yml", PATRONI.format(name=host, address=ADDRESSES[host], programs=programs))
-        on(host, "install -m 644 /etc/etcd/tls/ca.pem /etc/patroni/ && systemctl enable --now patroni")
+        on(host, "usermod -aG etcd postgres && chmod -R g+rX /etc/etcd/tls && mkdir /etc/systemd/system/patroni.service.d")
+        write(host, "/etc/systemd/system/patroni.service.d/etcd.conf", f"[Unit]\nAfter=etcd.service\n{dependency}=etcd.service\n")
+        on(host, "systemctl enable --now patroni")
     primary()
     sh(PSQL + "'create table orders (id serial)'")
 
 
+def the_check_of_the_settings_shows_mistakes() -> None:
+    """The operator overlooks the lines with `export`, and then leaves etcd's data directory in the settings."""
+    careless = Operator(run, ["m2"], BY_VARIABLES)
+    printed = careless.type(MOVE, COPY_SETTINGS, CHECK_SETTINGS)
+    assert "data-dir: /var/lib/copse\n" in printed and "cert-file" not in printed and "#" not in printed, printed
+    write("m2", "/etc/default/copse", "ETCD_DATA_DIR=/var/lib/etcd/default\n")
+    done = careless.attempt(MOVE, CHECK_SETTINGS)["m2"]
+    assert done.returncode != 0 and "belongs to another user" in done.stdout and "chown" not in done.stdout, done
+    on("m2", "rm /etc/default/copse")
+
+
 def the_move_stops_no_write() -> None:
-    before, leader = identity(), primary().split()[0]
+    before = identity()
     with no_write_fails():
-        OPERATOR.type(MOVE, last=RESTORE)
+        assert OPERATOR.type(MOVE, last=RESTORE).count("\ncert-file: " + TLS["CERT_FILE"]) == len(MEMBERS)
+        on("m2", "! systemctl is-active patroni")
         # From here on, a Patroni that is not paused would have demoted the primary.
-        eventually(ssh(leader, "journalctl -u patroni | grep 'Error communicating with DCS'"))
+        eventually(ssh("m1", "journalctl -u patroni | grep 'Error communicating with DCS'"))
         OPERATOR.type(MOVE, START)
     assert identity() == before, (identity(), before)
     only_runs("copse", "etcd")
     for host in MEMBERS:
-        assert "option." not in on(host, "journalctl -u copse"), host
+        assert not COMPLAINT.search(on(host, "journalctl -u copse")), host
 
 
 def patroni_switches_over_with_copse() -> None:
@@ -141,13 +199,37 @@ def a_reboot_brings_back_copse() -> None:
     assert identity() == before and sh("copse get /written-to-copse") == "yes\n" and rows() == count
 
 
+def a_replaced_member_keeps_its_tls() -> None:
+    with no_write_fails():
+        OPERATOR.type("replace-member")
+    assert len(set(identity())) == 1 and "http:" not in sh("copse member list")
+
+
+def a_restore_stops_no_write() -> None:
+    """The part `procedures` types the steps for machines that pull."""
+    with no_write_fails():
+        sh("copse backup monday.jsonl")
+        on("m1", PATRONICTL + "pause --wait")
+        OPERATOR.type("restore", 2, 2)
+        for host, address in ADDRESSES.items():
+            sh(f"scp monday.jsonl {host}:")
+            own = Operator(run, [host])
+            own.texts = {"--name m1": "--name " + host, "urls https://10.0.0.1": "urls https://" + address}
+            own.type("restore", 4, 4)
+        OPERATOR.type("restore", 5, 6)
+        OPERATOR.type("restart-patroni")
+
+
 def the_way_back_stops_no_write() -> None:
     with no_write_fails():
         OPERATOR.type(GO_BACK)
     only_runs("etcd", "copse")
     assert sh("copse get /written-to-copse") == "yes\n"
+    reboot(*MEMBERS)
+    primary()
+    only_runs("etcd", "copse")
 
 
 if __name__ == "__main__":
-    run_steps([patroni_runs_on_etcd, the_move_stops_no_write, patroni_switches_over_with_copse, a_reboot_brings_back_copse,
-               the_way_back_stops_no_write], MEMBERS)
+    run_steps([patroni_runs_on_etcd, the_check_of_the_settings_shows_mistakes, the_move_stops_no_write, patroni_switches_over_with_copse,
+               a_reboot_brings_back_copse, a_replaced_member_keeps_its_tls, a_restore_stops_no_write, the_way_back_stops_no_write], MEMBERS)
