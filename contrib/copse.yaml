@@ -6,10 +6,10 @@
 # name of this member
 #name: default
 
-# directory for the log and snapshots (default NAME.copse)
+# directory for the write-ahead log and snapshots (default NAME.copse)
 #data-dir: ""
 
-# directory for the log, to keep it on another disk (default DATA-DIR/member/wal)
+# directory for the write-ahead log, to keep it on another disk (default DATA-DIR/member/wal)
 #wal-dir: ""
 
 # comma-separated URLs to listen on for clients
@@ -21,7 +21,7 @@
 # URLs that clients are told to use; required with --listen-client-urls
 #advertise-client-urls: http://localhost:2379
 
-# write a URL to this file at which this machine can ask for /livez (default none)
+# write the server's local URL to this file, for copse alive --url-file (default none)
 #url-file: ""
 
 # URLs to listen on for other members
@@ -53,7 +53,7 @@
 # new, or existing to join a running cluster after member add
 #initial-cluster-state: new
 
-# makes the ids of two clusters with the same URLs differ
+# a unique word, so that two clusters with the same URLs get different ids
 #initial-cluster-token: etcd-cluster
 
 # find the members of the new cluster with this token, which /new of a server creates
@@ -79,10 +79,10 @@
 
 # --- security ---
 
-# rights of the role guest when auth enable creates it: open (all) or closed (none)
+# permissions of the role guest when auth enable creates it: open (all) or closed (none)
 #auth-guest: open
 
-# never serve without accounts; turn them on with this bcrypt hash of root's password
+# always require authentication; enable it with this bcrypt hash of root's password
 #auth-root-hash: ""
 
 # comma-separated origins that web pages may call from, * for all (default none)
@@ -97,13 +97,13 @@
 # its private key, PEM
 #key-file: ""
 
-# require client certificates signed by one of these authorities, PEM
+# require client certificates signed by a certificate authority (CA) in this file, PEM
 #trusted-ca-file: ""
 
 # use the certificate's common name as the user if a request has no password
 #client-cert-auth: false
 
-# revocation lists of these authorities, PEM or DER
+# revocation lists of those CAs, PEM or DER
 #client-crl-file: ""
 
 # comma-separated common names that certificates may have; any if empty
@@ -130,13 +130,13 @@
 # its private key, PEM
 #peer-client-key-file: ""
 
-# require member certificates signed by one of these authorities, PEM
+# require member certificates signed by a certificate authority (CA) in this file, PEM
 #peer-trusted-ca-file: ""
 
 # implied by --peer-trusted-ca-file
 #peer-client-cert-auth: false
 
-# revocation lists of these authorities, PEM or DER
+# revocation lists of those CAs, PEM or DER
 #peer-crl-file: ""
 
 # comma-separated common names that certificates may have; any if empty
@@ -200,7 +200,7 @@
 # memory to stay within, such as 512M or 4G (default what the system allows)
 #max-memory: ""
 
-# events kept for waitIndex
+# number of past events from which a watch can resume
 #history-events: 1000
 
 # memory for these events, not counting the newest; 0 leaves it to --max-memory
@@ -209,13 +209,13 @@
 # threads that serve clients; 0 means one per processor
 #workers: 0
 
-# most client connections at a time
+# maximum number of client connections
 #max-connections: 16384
 
-# most watches at a time; 0 means as many as connections
+# maximum number of watches; 0 means as many as connections
 #max-watchers: 0
 
-# largest request line and headers together
+# maximum size of a request's line and headers
 #max-head-bytes: 16384
 
 # close connections that are idle for this long, such as 90 or 5m

@@ -158,7 +158,7 @@ void authorities_explain(struct buf *out)
     (void)authorities_find();
     if (named[0] != '\0')
         buf_printf(out, "; SSL_CERT_FILE is %s%s", named,
-                   named_file_is_usable ? "" : ", which is no readable file of certificates");
+                   named_file_is_usable ? "" : ", which is not a readable file of certificates");
     if (dirs[0] != '\0')
         buf_printf(out, "; SSL_CERT_DIR is %s", dirs);
 }

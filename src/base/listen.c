@@ -77,11 +77,10 @@ static int refused(struct err *e, int code, const struct listen_at *at)
                        "choose another --%s",
                        l, host, r, port, flag);
     case -EACCES:
-        return err_set(
-            e, code,
-            "listen on %s%s%s:%s: Permission denied; ports below 1024 need rights, choose another "
-            "--%s",
-            l, host, r, port, flag);
+        return err_set(e, code,
+                       "listen on %s%s%s:%s: Permission denied; ports below 1024 need root or "
+                       "CAP_NET_BIND_SERVICE; choose another --%s",
+                       l, host, r, port, flag);
     case -EADDRNOTAVAIL:
         return err_set(
             e, code,

@@ -272,8 +272,8 @@ bool command_line_check(const struct session *s, const struct ctl_command *c, st
 {
     for (size_t i = 0; c->is_offline && i < s->global->count; i++) {
         if (s->global->values[i].set) {
-            fprintf(stderr, "Error:  %s asks no server, and has no option --%s\n", c->name,
-                    s->global->defs[i].name);
+            fprintf(stderr, "Error:  %s does not contact a server, so it has no option --%s\n",
+                    c->name, s->global->defs[i].name);
             return false;
         }
     }

@@ -152,8 +152,8 @@ static int run_command(struct session *s, const struct ctl_command *group,
         status = refused;
     } else if (c->is_no_transaction && fence_is_set()) {
         fprintf(stderr,
-                "Error:  %s cannot depend on COPSE_FENCE: it is no transaction. Unset COPSE_FENCE "
-                "to do it whether the lock is held or not.\n",
+                "Error:  %s cannot depend on COPSE_FENCE: it is not a transaction. Unset "
+                "COPSE_FENCE to do it whether the lock is held or not.\n",
                 group != NULL ? group->name : c->name);
         status = EXIT_ARGUMENTS;
     } else {

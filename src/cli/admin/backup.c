@@ -8,10 +8,12 @@
 #include "client/common/session.h"
 #include "cluster/membership/etcd_ids.h"
 
+#include <stdio.h>
+
 static void on_damaged(const struct err *e)
 {
     log_warn("backup.snapshot_damaged", LOG_S("error", e->text),
-             LOG_S("effect", "the one before it and the log are tried"));
+             LOG_S("effect", "trying the previous snapshot and the write-ahead log"));
 }
 
 static int back_up(const struct session *s, const struct opts *o, struct copy_info *info, struct err *e)
@@ -48,6 +50,8 @@ enum exit_status backup_run(struct session *s, const struct opts *o)
         return fetch_backup_run(s, o);
     if (back_up(s, o, &info, &e) != 0) {
         log_error("backup.failed", LOG_S("error", e.text));
+        if (!session_is_etcdctl(s) && !opts_get(o, "data-dir")->set)
+            fputs("To back up a running cluster, name a file: copse backup FILE\n", stderr);
         return EXIT_FAILED;
     }
     log_info("backup.done", LOG_S("dir", admin_text_or(o, "backup-dir", ".")),

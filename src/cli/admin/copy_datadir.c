@@ -113,7 +113,7 @@ static int gather_log(struct copying *c, struct err *e)
     if (c->info->is_salvaged)
         return 0;
     if (rv == 0 && info.fresh)
-        rv = err_set(e, -ENOENT, "there is no log in %s", c->conf->from_wal);
+        rv = err_set(e, -ENOENT, "there is no write-ahead log in %s", c->conf->from_wal);
     return rv;
 }
 
@@ -253,7 +253,7 @@ static int write_log(struct copying *c, struct err *e)
     if (rv != 0)
         return rv;
     if (!info.fresh)
-        rv = err_set(e, ERR_USAGE, "there is a log in %s already", conf.dir);
+        rv = err_set(e, ERR_USAGE, "%s already contains a write-ahead log", conf.dir);
     state.state.term = c->log.end.term > c->mark.term ? c->log.end.term : c->mark.term;
     if (c->conf->raise_index)
         state.state.term += TERM_GAP;

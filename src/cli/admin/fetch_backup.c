@@ -59,7 +59,7 @@ static int copy_lines(const struct session *s, struct http_reply *reply, int fd,
 
         more = http_read_line(reply, limit_ns > 0 ? limit_ns : now_ns + SILENCE_NS, &line, f) == 0;
         if (more && limit_ns > 0 && now_ns >= limit_ns) { /* reading fails only if it has to wait */
-            buf_lit(&f->text, "--total-timeout is over");
+            buf_lit(&f->text, "--total-timeout has expired");
             f->connection = true;
             more = false;
         }
@@ -78,7 +78,7 @@ static int copy_lines(const struct session *s, struct http_reply *reply, int fd,
 
 static enum exit_status explain_refusal(const struct http_reply *reply, struct fail *f)
 {
-    buf_printf(&f->text, "the server sent no backup, but status %d: ", reply->status);
+    buf_printf(&f->text, "the server sent no backup, but HTTP status %d: ", reply->status);
     reply_reason(reply, &f->text);
     if (reply->status == 401)
         buf_lit(&f->text, ". Check the password. To allow backups for a role, run: "
@@ -171,7 +171,7 @@ enum exit_status fetch_backup_run(struct session *s, const struct opts *o)
     struct stat st;
 
     if (o->args_count != 1)
-        return session_refuse("Give one file for the backup");
+        return session_refuse("usage: copse backup FILE");
     for (size_t i = 0; i < o->count; i++)
         if (o->values[i].set)
             return session_refuse("Give either a file for a backup over the network, or the "

@@ -220,7 +220,8 @@ int source_copy(struct source *s, struct copy_conf conf, const char *dir, const 
 
 static void on_damaged(const struct err *e)
 {
-    fprintf(stderr, "copse: restore: %s; the snapshot before it and the log are tried\n", e->text);
+    fprintf(stderr, "copse: restore: %s; trying the previous snapshot and the write-ahead log\n",
+            e->text);
 }
 
 int source_restore(struct source *s, struct copy_conf conf, const char *dir, struct err *e)

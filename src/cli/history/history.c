@@ -31,7 +31,7 @@ static const char *read_options(const struct opts *o, struct key_request *r)
     if (has_size && (!keeps || !num_size(span_of(opts_text(o, "max-bytes")), &bytes)))
         return "--max-bytes takes a size such as 64M, and needs --keep";
     if (keeps && (age_ns == 0 || age_ns % (int64_t)NS_PER_S != 0))
-        return "--keep takes an age in whole seconds or more, such as 90d or 12h";
+        return "--keep takes an age in whole seconds or a larger unit, such as 90d or 12h";
     if (opts_int(o, "limit") < 1 || (compacts && opts_int(o, "compact") < 1))
         return "--limit and --compact take a number above 0";
     r->method = keeps ? "PUT" : compacts || off ? "DELETE" : NULL;

@@ -3,6 +3,8 @@
 #include "base/proto/v2.h"
 #include "cli/history/change_list.h"
 
+#include <stdio.h>
+
 enum exit_status history_begin(struct session *s, const struct opts *o)
 {
     enum exit_status status = session_check_output(s);
@@ -10,8 +12,10 @@ enum exit_status history_begin(struct session *s, const struct opts *o)
     if (status != EXIT_FINE)
         return status;
     /* An unset variable in a script must not mean the whole store. */
-    if (o->args_count != 1 || o->args[0][0] == '\0')
-        return session_fail_text("give one key", EXIT_ARGUMENTS);
+    if (o->args_count != 1 || o->args[0][0] == '\0') {
+        fprintf(stderr, "Error:  usage: %s %s [options] KEY\n", s->program, s->command);
+        return EXIT_ARGUMENTS;
+    }
     session_limit_time(s);
     return session_open_with_fallback(s);
 }
@@ -27,7 +31,7 @@ static void add_conflicts(const struct http_reply *reply, struct fail *f)
         buf_span(&f->text, node_text(root, "cause"));
         buf_lit(&f->text, "; nothing was written");
         change_list_add_conflicts(&f->text, conflicts);
-        buf_lit(&f->text, "\nWrite the right values, or give up the later changes too with --to.");
+        buf_lit(&f->text, "\nWrite the correct values, or undo the later changes too with --to.");
     }
     json_decref(root);
 }

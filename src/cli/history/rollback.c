@@ -128,7 +128,7 @@ static void explain_failed_step(struct rollback *r)
     if (is_conflict(f))
         buf_lit(&f->text, "\nAnother client has changed the key meanwhile.");
     if (is_conflict(f) || r->may_be_written)
-        buf_printf(&f->text, "\nTo go on, run the command again with --to %" PRIu64 ".",
+        buf_printf(&f->text, "\nTo continue, run the command again with --to %" PRIu64 ".",
                    node_number(r->planned, "to"));
 }
 

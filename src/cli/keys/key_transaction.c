@@ -74,13 +74,14 @@ int key_transaction_send(struct session *s, const struct opts *o, const struct k
     struct buf path = {0};
 
     if (opts_flag(o, "in-order")) {
-        buf_lit(&f->text,
-                "mk --in-order cannot depend on COPSE_FENCE: transactions have no keys in order");
+        buf_lit(&f->text, "mk --in-order cannot depend on COPSE_FENCE: a transaction cannot create "
+                          "in-order keys");
         return ERR_USAGE;
     }
     if (opts_flag(o, "refresh")) {
-        buf_lit(&f->text,
-                "update --refresh cannot depend on COPSE_FENCE: transactions have no refresh");
+        buf_lit(
+            &f->text,
+            "update --refresh cannot depend on COPSE_FENCE: a transaction cannot refresh a TTL");
         return ERR_USAGE;
     }
     if (!is_utf8(o, key, value)) {

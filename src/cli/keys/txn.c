@@ -25,7 +25,8 @@ static json_t *read_body(const char *name)
     } else {
         body = json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
         if (body == NULL)
-            fprintf(stderr, "Error:  %s is no JSON: line %d: %s\n", name, error.line, error.text);
+            fprintf(stderr, "Error:  %s is not valid JSON: line %d: %s\n", name, error.line,
+                    error.text);
     }
     buf_fini(&text);
     if (body != NULL && !json_is_object(body)) {

@@ -123,7 +123,7 @@ static bool give_back(struct session *s, struct lease *l, bool lost)
                 buf_cstr(&l->key), why);
     else if (rc != 0 && !lost)
         fprintf(stderr,
-                "Warning: the lock %s stays for up to %lld s: it cannot be given back: %.*s\n",
+                "Warning: the lock %s stays for up to %lld s: it could not be released: %.*s\n",
                 buf_cstr(&l->key), (long long)(l->ttl_s + l->ttl_s / 4 + 1),
                 (int)strcspn(why, "\n"), why);
 
@@ -144,7 +144,7 @@ static enum exit_status run_with(struct session *s, struct lease *l, const char 
     bool held = give_back(s, l, h.lost);
 
     if (h.lost)
-        fprintf(stderr, "Error:  lost the lock %s: %s; the command is ended\n", buf_cstr(&l->key),
+        fprintf(stderr, "Error:  lost the lock %s: %s; stopping the command\n", buf_cstr(&l->key),
                 buf_cstr(&h.why_lost));
     buf_fini(&h.why_lost);
     if (errnum != 0)
@@ -155,7 +155,7 @@ static enum exit_status run_with(struct session *s, struct lease *l, const char 
 static enum exit_status check_arguments(const struct opts *o)
 {
     if (o->dashes_at != 1 || o->args_count < 2) {
-        fprintf(stderr, "the key stands before `--`, and the command after it: %s\n", USAGE);
+        fprintf(stderr, "put the key before `--`, and the command after it: %s\n", USAGE);
         return EXIT_ARGUMENTS;
     }
     return lease_check_arguments(o);

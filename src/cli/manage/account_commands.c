@@ -234,7 +234,7 @@ static enum exit_status check_backup(const struct session *s, const struct opts 
 {
     if (opts_get(o, "path")->set || opts_flag(o, "read") || opts_flag(o, "write") ||
         opts_flag(o, "readwrite"))
-        return session_refuse("--backup is a right of its own. Give paths in another command");
+        return session_refuse("--backup is a separate permission. Run another command for --path");
     if (strcmp(s->command, "grant") == 0 && o->args_count > 0 && strcmp(o->args[0], "guest") == 0)
         return session_refuse("Guests cannot fetch backups, which hold password hashes");
     return EXIT_FINE;

@@ -62,8 +62,7 @@ int own_role_body(struct buf *body, const char *name, const struct opts *o, cons
         buf_lit(why,
                 "--read and --write take a directory, such as /app. For a pattern, use role grant");
     else if (own_role_is_wanted(o) && (strcmp(name, "guest") == 0 || strcmp(name, "root") == 0))
-        buf_printf(why, "The role %s has a meaning of its own, so it cannot be a user's own role",
-                   name);
+        buf_printf(why, "The role %s is reserved, so it cannot be a user's own role", name);
     else
         rc = 0;
     if (rc == 0 && read.len + write.len > 0) {

@@ -119,13 +119,13 @@ static int check_new(struct session *s, const char *kind, const char *name, stru
         return rc;
     if (strcmp(kind, "users") == 0)
         buf_printf(&f->text,
-                   "User %s already exists. To give it more rights, run: %s user grant --read DIR "
-                   "--write DIR %s\nTo give it a new password, run: %s user passwd %s",
+                   "User %s already exists. To give it more permissions, run: %s user grant --read "
+                   "DIR --write DIR %s\nTo give it a new password, run: %s user passwd %s",
                    name, s->program, name, s->program, name);
     else
         buf_printf(&f->text,
-                   "Role %s already exists, and the user would get its rights. If nobody needs "
-                   "that role, first run: %s role remove %s",
+                   "Role %s already exists, and the user would get its permissions. If nobody "
+                   "needs that role, first run: %s role remove %s",
                    name, s->program, name);
     return ERR_USAGE;
 }
@@ -243,7 +243,8 @@ enum exit_status user_roles_run(struct session *s, const struct opts *o)
     if (names->items_count == 0 && !has_rights)
         return session_refuse("No roles specified; please use `--roles`");
     if (names->items_count > 0 && has_rights)
-        return session_refuse("Give --roles in another command than --read, --write or --backup");
+        return session_refuse(
+            "--roles cannot be used with --read, --write or --backup. Run two commands");
 
     enum exit_status status = account_begin(s, o, 1, ACCOUNT_NEEDS_USER);
 

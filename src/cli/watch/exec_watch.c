@@ -64,7 +64,7 @@ static void warn_of_order(const char *program, const char *key)
     struct buf text = {0};
 
     text_quote(&text, span_of(program));
-    buf_lit(&text, " is no program, and the key that is watched is ");
+    buf_lit(&text, " is not a program, and the watched key is ");
     text_quote(&text, span_of(key));
     fprintf(stderr, "Warning: %s. Write `copse exec-watch KEY -- PROGRAM`.\n", buf_cstr(&text));
     buf_fini(&text);

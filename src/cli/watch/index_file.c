@@ -41,8 +41,8 @@ bool index_file_read(const char *path, uint64_t *index, struct buf *cluster_id)
         fprintf(stderr, "%s: %s\n", path, strerror(-rc));
     else if (!good)
         fprintf(stderr,
-                "%s is no index file of exec-watch: name another file, or remove it to begin with "
-                "the present state\n",
+                "%s is not an index file of exec-watch: name another file, or remove it to begin "
+                "with the present state\n",
                 path);
     buf_fini(&text);
     return good;

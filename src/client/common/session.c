@@ -131,7 +131,7 @@ static int read_credentials(struct session *s, struct buf *why)
     const char *colon = strchr(text, ':');
 
     if (opts_get(s->global, "password-file")->set && (text[0] == '\0' || colon != NULL)) {
-        buf_lit(why, "--password-file needs --username with a name alone");
+        buf_lit(why, "--password-file needs --username with a name and no password");
         return ERR_USAGE;
     }
     if (text[0] == '\0')
@@ -162,7 +162,8 @@ enum exit_status session_check_output(const struct session *s)
 {
     if (session_wants_json(s) || strcmp(s->output, "simple") == 0)
         return EXIT_FINE;
-    return session_fail_text("this command has the output formats simple and json", EXIT_ARGUMENTS);
+    return session_fail_text("this command supports only the output formats simple and json",
+                             EXIT_ARGUMENTS);
 }
 
 void session_ignore_unknown_output(struct session *s)

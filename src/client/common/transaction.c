@@ -14,7 +14,7 @@ int transaction_add_fence(json_t *body, struct fail *f)
         return 0;
     if (json_object_get(body, "else") != NULL) {
         buf_lit(&f->text, "a transaction with `else` cannot depend on COPSE_FENCE: `else` would "
-                          "also be done when the lock is lost");
+                          "also run when the lock is lost");
         return ERR_USAGE;
     }
     if (conditions == NULL) {

@@ -147,7 +147,7 @@ static bool read_members(struct reading *r, struct span text)
     bool ok = true;
 
     if (gojson_kind(&w) != GOJSON_OBJECT)
-        return fault(r, "this is no JSON object");
+        return fault(r, "this is not a JSON object");
     gojson_enter(&w);
     while (ok && gojson_next_member(&w, &name))
         ok = read_member(r, &w, buf_as_span(&name));
@@ -241,5 +241,6 @@ bool tree_line_read(struct span text, struct buf *strings, struct tree_line *out
     out->kind = TREE_EXPORTED;
     out->key = text_of(&r, MEMBER_EXPORTED);
     return check_key(&r, out->key) &&
-           (r.seen == 1u << MEMBER_EXPORTED || fault(&r, "\"exported\" stands alone"));
+           (r.seen == 1u << MEMBER_EXPORTED ||
+            fault(&r, "a line with \"exported\" cannot have other fields"));
 }

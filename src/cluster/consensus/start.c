@@ -43,13 +43,12 @@ static int check_boot(const struct consensus_boot *boot, struct err *e)
             return err_set(e, ERR_CORRUPT, "snapshot: no place in the log");
         return boot->snapshot->index < boot->base_index
                    ? err_set(e, ERR_CORRUPT,
-                             "log begins behind entry %" PRIu64
-                             ", newest snapshot ends at %" PRIu64,
+                             "log begins after entry %" PRIu64 ", newest snapshot ends at %" PRIu64,
                              boot->base_index, boot->snapshot->index)
                    : 0;
     }
     if (boot->base_index != 0)
-        return err_set(e, ERR_CORRUPT, "log begins behind entry %" PRIu64 ", but no snapshot",
+        return err_set(e, ERR_CORRUPT, "log begins after entry %" PRIu64 ", but no snapshot",
                        boot->base_index);
     if (boot->n_entries > 0 && boot->entries[0].type != ENTRY_CHANGE)
         return err_set(e, ERR_CORRUPT, "log does not begin with the members");

@@ -41,7 +41,7 @@ int remote_members_parse(struct remote_members *r, struct span body, uint64_t cl
     ok = ok && r->n > 0 && cluster_id != 0;
     if (!ok)
         remote_members_fini(r);
-    return ok ? 0 : err_set(e, ERR_MALFORMED, "that is no list of members");
+    return ok ? 0 : err_set(e, ERR_MALFORMED, "the response is not a list of members");
 }
 
 void remote_members_fini(struct remote_members *r)
@@ -75,19 +75,20 @@ int remote_members_may_found(const struct remote_members *r, struct span from,
                              struct err *e)
 {
     if (r->cluster_id != f->cluster_id)
-        return err_set(e, ERR_FOREIGN,
-                       "%.*s belongs to cluster %" PRIx64 ", and --initial-cluster with "
-                       "--initial-cluster-token makes cluster %" PRIx64 ": give all founders the "
-                       "same of both; or, to join that cluster: copse member add %.*s URL there, "
-                       "and start with --initial-cluster-state=existing",
-                       (int)from.len, from.ptr, r->cluster_id, f->cluster_id, (int)self->name.len,
-                       self->name.ptr);
+        return err_set(
+            e, ERR_FOREIGN,
+            "%.*s belongs to cluster %" PRIx64
+            ", and --initial-cluster with --initial-cluster-token makes cluster %" PRIx64
+            ": give all initial members the same values for both; or, to join that cluster: copse "
+            "member add %.*s URL there, and start with --initial-cluster-state=existing",
+            (int)from.len, from.ptr, r->cluster_id, f->cluster_id, (int)self->name.len,
+            self->name.ptr);
     const struct command_member *m = find_id(r, self->id);
     if (m == NULL)
         return err_set(e, ERR_FOREIGN,
-                       "member %" PRIx64 " was removed from cluster %" PRIx64 " (says %.*s), which "
-                       "is for ever: to come back as another member: copse member add %.*s URL "
-                       "there, and start with --initial-cluster-state=existing",
+                       "member %" PRIx64 " was removed from cluster %" PRIx64
+                       " (says %.*s), which is permanent: to come back as another member: copse "
+                       "member add %.*s URL there, and start with --initial-cluster-state=existing",
                        self->id, r->cluster_id, (int)from.len, from.ptr, (int)self->name.len,
                        self->name.ptr);
     return m->n_client_urls > 0 ? bootstrapped(self->id, self->name, e) : 0;

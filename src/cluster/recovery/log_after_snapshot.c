@@ -32,9 +32,9 @@ int log_after_snapshot_record(struct log_after_snapshot *r, const struct wal_rec
     case WAL_MARK:
         if (record->mark.index > r->base_index)
             return err_set(e, ERR_CORRUPT,
-                           "the log begins behind entry %" PRIu64
+                           "the write-ahead log begins after entry %" PRIu64
                            ", and the newest good snapshot holds up to entry %" PRIu64
-                           ": what lies between is lost",
+                           ": the entries in between are lost",
                            record->mark.index, r->base_index);
         r->entries = 0;
         r->seen_base = record->mark.index == r->base_index;

@@ -52,7 +52,7 @@ static bool read_lease(struct line *l, const struct dump_head *head, struct buf 
         !line_named_u64(l, ",\"end\":", &end_ns))
         return false;
     if (own.created <= *last_created || lease_table_find(t, own.key) != NULL)
-        return line_fault(l, "a lease behind the last one, with a key of its own");
+        return line_fault(l, "a lease after the last one, with a key of its own");
     if (ttl_s == 0 || ttl_s > LIMIT_LEASE_TTL_S ||
         end_ns > lease_end_ns((uint32_t)ttl_s, head->clocks.lease_ns))
         return line_fault(l, "a lease that ends within its ttl");

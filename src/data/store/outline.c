@@ -25,7 +25,7 @@ static int check_numbers(const struct outline *o, const struct bulk_node *n, str
     if (n->version == 0)
         return refuse(e, "version 0");
     if (n->value.len > (n->dir ? 0 : UINT32_MAX))
-        return refuse(e, "a value that cannot be");
+        return refuse(e, "an invalid value");
     return 0;
 }
 
@@ -79,9 +79,9 @@ static int enter(struct outline *o, struct span path, struct outline_place *out,
         return refuse(e, "a path that does not begin with /");
     out->name = span_from(path, innermost(o).len + 1);
     if (out->name.len == 0 || out->name.len > UINT16_MAX)
-        return refuse(e, "a name that cannot be");
+        return refuse(e, "an invalid name");
     if (memchr(out->name.ptr, '/', out->name.len) != NULL)
-        return refuse(e, "no directory before it that it is in");
+        return refuse(e, "its parent directory is missing");
     if (span_cmp(out->name, last_child(o)) <= 0)
         return refuse(e, "not in the order of paths");
     return 0;

@@ -50,7 +50,7 @@ static int read_suites(const char *text, bool wanted[CP_COUNT(exchanges)][CIPHER
 
         if (!find(name, &x, &c))
             return err_set(e, ERR_USAGE,
-                           "--cipher-suites: unexpected TLS cipher suite \"%.*s\"; known are "
+                           "--cipher-suites: unexpected TLS cipher suite \"%.*s\"; use "
                            "TLS_ECDHE_{ECDSA,RSA}_WITH_{AES_128_GCM_SHA256,AES_256_GCM_SHA384,"
                            "CHACHA20_POLY1305_SHA256}",
                            (int)name.len, name.ptr);
@@ -69,7 +69,7 @@ static const struct word *find_version(const char *flag, const char *word,
     for (const struct word *v = versions; v < versions + CP_COUNT(versions); v++)
         if (strcmp(v->name, word) == 0)
             return v;
-    (void)err_set(e, ERR_USAGE, "--%s: unexpected TLS version \"%s\"; it is TLS1.2 or TLS1.3", flag,
+    (void)err_set(e, ERR_USAGE, "--%s: unexpected TLS version \"%s\"; use TLS1.2 or TLS1.3", flag,
                   word);
     return NULL;
 }

@@ -30,7 +30,7 @@ void discovery_pause(const struct discovery_calls *calls, unsigned *pause_s, con
     *pause_s = *pause_s == 0 ? 1 : (unsigned)num_min(2 * *pause_s, DISCOVERY_PAUSE_S_MAX);
     log_warn("discovery.retry", LOG_S("reason", reason), LOG_U("in_s", *pause_s),
              LOG_S("do", "check the discovery service or the name server"));
-    calls->tell(calls->ctx, "discovery: no answer, trying again");
+    calls->tell(calls->ctx, "discovery: no answer, retrying");
     calls->sleep_s(calls->ctx, *pause_s);
 }
 
@@ -69,7 +69,7 @@ static int refused(const struct search *s, const struct discovery_reply *r, stru
                        "--discovery: the service does not know the token %.*s. Tokens expire after "
                        "7 days; get a new one for all members: curl http://HOST:2379/new?size=3",
                        (int)s->d->token.len, s->d->token.ptr);
-    return err_set(e, ERR_USAGE, "--discovery: the service answers with status %d: %.*s%s",
+    return err_set(e, ERR_USAGE, "--discovery: the service responded with HTTP status %d: %.*s%s",
                    r->status, (int)n, n > 0 ? r->body.ptr : "",
                    r->status == 401 ? "; allow guests there to use tokens: copse role grant guest "
                                       "--path '/_etcd/registry/*' --readwrite"

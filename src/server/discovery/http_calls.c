@@ -21,7 +21,7 @@ int http_calls_ask(void *ctx CP_UNUSED, const struct discovery_request *rq,
     }
     if (!call_run(&c, rq->timeout_s * 1000L))
         rv = c.result == CURLE_WRITE_ERROR
-                 ? err_set(e, ERR_NET, "the answer has more than %d bytes", LIMIT_REGISTRY_BYTES)
+                 ? err_set(e, ERR_NET, "the response has more than %d bytes", LIMIT_REGISTRY_BYTES)
                  : err_set(e, ERR_NET, "%s", call_error(&c));
     curl_easy_getinfo(c.easy, CURLINFO_REQUEST_SIZE, &sent);
     *out = (struct discovery_reply){.status = call_status(&c),

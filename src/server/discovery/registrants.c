@@ -58,7 +58,7 @@ int registrants_parse(struct registrants *r, struct span body, struct err *e)
     *r = (struct registrants){.n = 0};
     if (!read_answer(r, body, &value)) {
         registrants_fini(r);
-        return err_set(e, ERR_USAGE, "--discovery: the answer is no directory of the v2 API");
+        return err_set(e, ERR_USAGE, "--discovery: the response is not a directory of the v2 API");
     }
     if (r->n > 0)
         qsort(r->all, r->n, sizeof(*r->all), by_creation);

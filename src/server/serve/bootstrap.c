@@ -173,7 +173,7 @@ static int ask_until(struct bootstrap *b, const struct founder *self, struct joi
         if (clock_mono_ns(&clock_system) >= end_ns)
             return err_set(e, ERR_NET,
                            "cannot fetch cluster info from peer urls: %s; start those members "
-                           "first, or mend --initial-cluster; " TO_BEGIN_AGAIN,
+                           "first, or correct --initial-cluster; " TO_BEGIN_AGAIN,
                            answers[0].err.text);
         if (!said)
             log_warn("bootstrap.waiting", LOG_S("reason", "no member of the cluster answers"),
@@ -320,8 +320,8 @@ static int check_force(const struct options *o, const struct found *f, struct er
     if (!o->force_new_cluster || f->known)
         return 0;
     err_set(e, ERR_USAGE,
-            "--force-new-cluster goes on with the data of a member, and there is none in %s: give "
-            "its --data-dir, or leave the flag out",
+            "--force-new-cluster needs the data of a member, and there is none in %s: give its "
+            "--data-dir, or leave the flag out",
             o->data_dir);
     return OPTIONS_BLAME(o, force_new_cluster, e);
 }

@@ -151,8 +151,8 @@ int discover_check(const struct options *o, struct err *e)
         return 0;
     if (strcmp(o->initial_cluster_state, "new") != 0)
         return err_set(e, ERR_USAGE,
-                       "--initial-cluster-state=existing joins a cluster that runs already; "
-                       "discovery is for new ones: give --initial-cluster instead");
+                       "--initial-cluster-state=existing joins a running cluster; discovery is for "
+                       "new ones: give --initial-cluster instead");
     if (!OPTIONS_GIVEN(o, initial_advertise_peer_urls))
         return err_set(e, ERR_USAGE,
                        "discovery needs --initial-advertise-peer-urls: where the other members "
@@ -233,14 +233,14 @@ int discover_members(struct options *o, struct systemd *systemd, const struct ac
         return options_blame_data_dir(o, e);
     if (rv == 0 && is_member)
         return err_set(e, ERR_USAGE,
-                       "%s holds both a member and a proxy. Remove %s/proxy to go on as the "
+                       "%s holds both a member and a proxy. Remove %s/proxy to continue as the "
                        "member, or give another --data-dir",
                        o->data_dir, o->data_dir);
     if (rv == 0 && !wants_proxy && o->discovery[0] == '\0') /* discovery makes proxies itself */
         log_warn("proxy.not_a_member", LOG_S("dir", o->data_dir),
                  LOG_S("reason", "it holds a proxy, so this server stays one"),
-                 LOG_S("do", "to start a member, move the folder proxy out of that directory; to "
-                             "keep the proxy, set --proxy"));
+                 LOG_S("do", "to start a member, move the subdirectory proxy out of that "
+                             "directory; to keep the proxy, set --proxy"));
     if (rv != ERR_NOT_FOUND)
         return rv;
     if (is_member && (is_asked_for(o) || wants_proxy))

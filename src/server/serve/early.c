@@ -25,8 +25,8 @@ static void *early_main(void *arg)
     if ((sig < 0 && sigwait(&set, &sig) != 0) || sig == END_SIGNAL)
         return NULL;
     log_info("server.stopping", LOG_S("signal", sig == SIGINT ? "SIGINT" : "SIGTERM"),
-             LOG_S("effect", "the start is given up"));
-    systemd_tell(y->systemd, "STOPPING=1\nSTATUS=giving up the start");
+             LOG_S("effect", "startup is cancelled"));
+    systemd_tell(y->systemd, "STOPPING=1\nSTATUS=cancelling startup");
     log_info("server.stopped");
     _exit(EXIT_SUCCESS);
 }

@@ -17,7 +17,7 @@ bool force_flag_is_spent(const struct datadir *dir)
     if (is_spent)
         log_warn("member.force_ignored",
                  LOG_S("reason", "the previous start had --force-new-cluster too"),
-                 LOG_S("do", "take the flag away. To use it again, start once without it"));
+                 LOG_S("do", "remove the flag. To use it again, start once without it"));
     return is_spent;
 }
 

@@ -157,8 +157,8 @@ static int refuse(const struct planned *a, const struct planned *b, struct err *
     name(a, first, sizeof(first));
     name(b, second, sizeof(second));
     return err_set(e, ERR_USAGE,
-                   "%s and %s are one address, which cannot serve both: choose another port for "
-                   "one of them",
+                   "%s and %s are the same address, which cannot serve both: choose another port "
+                   "for one of them",
                    first, second);
 }
 

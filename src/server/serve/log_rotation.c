@@ -50,7 +50,7 @@ static int set(struct log_rotation *r, const char *name, struct span value, enum
                        known[i].flag != NULL ? "true or false" : "a whole number");
     }
     return err_set(e, ERR_USAGE,
-                   FLAG ": %.40s is not known; known are maxsize, maxage, maxbackups and localtime",
+                   FLAG ": %.40s is not known; use maxsize, maxage, maxbackups and localtime",
                    name);
 }
 
@@ -63,8 +63,8 @@ int log_rotation_parse(struct log_rotation *r, const char *json, struct err *e)
     if (!gojson_check(w.rest, &name) || gojson_kind(&w) != GOJSON_OBJECT) {
         buf_fini(&name);
         return err_set(e, ERR_USAGE,
-                       FLAG ": it takes an object of JSON, such as "
-                            "{\"maxsize\": 100, \"maxbackups\": 5}");
+                       FLAG
+                       ": it takes a JSON object, such as {\"maxsize\": 100, \"maxbackups\": 5}");
     }
     gojson_enter(&w);
     while (rv == 0 && gojson_next_member(&w, &name)) {

@@ -308,7 +308,7 @@ void options_warn(const struct options *o)
     for (size_t i = 0; i < options_count; i++)
         if (o->misplaced[i])
             log_warn("option.no_effect", LOG_S("flag", options_table[i].flag),
-                     LOG_S("reason", "it stands in a section of the settings file that has no such "
+                     LOG_S("reason", "it is in a section of the settings file that has no such "
                                      "setting; write it outside of the section"));
     for (char **at = environ; *at != NULL; at++)
         warn_of_variable(span_make(*at, strcspn(*at, "=")));

@@ -200,7 +200,7 @@ static int read_document(struct reading *r)
     while (rv == 0 && r->event.type != YAML_STREAM_END_EVENT) {
         rv = next(r);
         if (rv == 0 && r->event.type == YAML_DOCUMENT_START_EVENT)
-            rv = refuse(r, "one document is all there may be", SPAN(""));
+            rv = refuse(r, "the file must contain only one document", SPAN(""));
     }
     return rv;
 }

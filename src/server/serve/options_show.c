@@ -43,7 +43,8 @@ static void help_groups(FILE *out, enum option_group first, enum option_group en
 void options_help(FILE *out)
 {
     fputs("copse serves the etcd v2 API.\n\nusage: copse [serve] [flags]     start a member\n"
-          "       copse COMMAND [...]       be a client; copse help lists the commands\n",
+          "       copse COMMAND [...]       be a client; copse help lists the commands\n\n"
+          "example:\n  copse serve --name m1 --data-dir /var/lib/copse\n",
           out);
     help_groups(out, 0, GROUP_IDLE);
     fputs("\nA flag can also be set as COPSE_FLAG_NAME or ETCD_FLAG_NAME in the environment, "

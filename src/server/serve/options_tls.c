@@ -57,20 +57,22 @@ static int check_side(const struct options_tls *t, const struct span *url, const
         return 0;
     if (t->cert_auth)
         return err_set(e, ERR_USAGE,
-                       "--%sclient-cert-auth needs --%strusted-ca-file: the authorities whose "
-                       "certificates are good",
+                       "--%sclient-cert-auth needs --%strusted-ca-file: the certificate "
+                       "authorities (CAs) to trust",
                        prefix, prefix);
     if (is_set(t->crl_file))
-        return err_set(e, ERR_USAGE, "--%s needs --%strusted-ca-file, whose authorities sign it",
+        return err_set(e, ERR_USAGE,
+                       "--%s needs --%strusted-ca-file, with the certificate authority (CA) that "
+                       "signed the list",
                        crl_flag, prefix);
     if (is_set(t->allowed_cn))
         return err_set(e, ERR_USAGE, "--%scert-allowed-cn needs --%strusted-ca-file",
                        is_set(prefix) ? prefix : "client-", prefix);
     if (is_set(t->allowed_host))
-        return err_set(
-            e, ERR_USAGE,
-            "--%scert-allowed-hostname needs --%strusted-ca-file: no certificate is asked for",
-            is_set(prefix) ? prefix : "client-", prefix);
+        return err_set(e, ERR_USAGE,
+                       "--%scert-allowed-hostname needs --%strusted-ca-file: without it, no "
+                       "certificate is requested",
+                       is_set(prefix) ? prefix : "client-", prefix);
     return 0;
 }
 
@@ -105,8 +107,8 @@ int options_check_tls(struct options *o, struct err *e)
         rv = OPTIONS_BLAME(o, listen_peer_urls, e);
     if (rv == 0 && url == NULL && find_url(&o->listen_metrics, true) != NULL)
         rv = err_set(e, ERR_USAGE,
-                     "--listen-metrics-urls: https takes the certificate of the client URLs, of "
-                     "which none is https");
+                     "--listen-metrics-urls: https uses the certificate of the client URLs, but no "
+                     "client URL is https");
     return rv;
 }
 

@@ -74,10 +74,11 @@ struct server {
 static void warn_of_few_descriptors(unsigned limit)
 {
     if (limit < DESCRIPTORS_PLENTY)
-        log_warn("server.few_descriptors", LOG_U("limit", limit),
-                 LOG_S("effect", "a few clients at a time; the others get 503"),
-                 LOG_S("do", "raise the limit of open files: ulimit -n, or LimitNOFILE= of the "
-                             "unit"));
+        log_warn(
+            "server.few_descriptors", LOG_U("limit", limit),
+            LOG_S("effect", "only a few clients can connect at a time; the others get HTTP 503"),
+            LOG_S("do", "raise the limit of open files: ulimit -n, or LimitNOFILE= of the "
+                        "unit"));
 }
 
 /* If a single server ran on this machine before, its data directory wins over --initial-cluster.
@@ -96,7 +97,7 @@ static void warn_of_old_data(const struct server *s)
                  LOG_S("reason", "the data directory holds a cluster of one member from an earlier "
                                  "run, so --initial-cluster is ignored"),
                  LOG_S("do", "to join the members that it names, stop this server, move the "
-                             "folder member out of that directory, and start again"));
+                             "subdirectory member out of that directory, and start again"));
 }
 
 /* The first member of a cluster that has grown still has the settings of a single server. Nothing
@@ -111,11 +112,12 @@ static void warn_of_outgrown_settings(struct server *s)
     engine_figures(s->engine, &f);
     s->has_outgrown = f.now[FIGURE_VOTERS] + f.now[FIGURE_STANDBYS] > 1;
     if (s->has_outgrown)
-        log_warn("member.would_found",
-                 LOG_S("reason", "the cluster has other members, but this one was started with the "
-                                 "settings of a single server. If it lost its data, it would found "
-                                 "a second, empty cluster"),
-                 LOG_S("do", "set initial-cluster-state to existing in its settings"));
+        log_warn(
+            "member.would_found",
+            LOG_S("reason",
+                  "the cluster has other members, but this one was started with the settings of a "
+                  "single server. If it lost its data, it would start a second, empty cluster"),
+            LOG_S("do", "set initial-cluster-state to existing in its settings"));
 }
 
 static void warn_of_new_address(struct server *s)
@@ -171,8 +173,9 @@ static void keep_founding(void *server, uint64_t id)
     peer_set_founding_id(s->peer, id);
     buf_printf(&member_dir, "%s/member", s->dir.path);
     if (founding_id_write(buf_cstr(&member_dir), id, &e) != 0)
-        log_warn("founding.not_noted", LOG_S("error", e.text),
-                 LOG_S("do", "check the space and the permissions; the next start tries again"));
+        log_warn(
+            "founding.not_noted", LOG_S("error", e.text),
+            LOG_S("do", "check the space and the permissions; copse retries at the next start"));
     buf_fini(&member_dir);
 }
 
@@ -434,7 +437,7 @@ static void tell_manager(struct server *s)
     }
     engine_figures(s->engine, &f);
     systemd_tell(&s->systemd, "STATUS=%s, index %llu",
-                 f.log_full                     ? "serving reads only: no room for the log"
+                 f.log_full ? "serving reads only: no disk space for the write-ahead log"
                  : f.now[FIGURE_IS_LEADER]      ? "serving as leader"
                  : engine_has_leader(s->engine) ? "serving as follower"
                                                 : "serving without a leader",
@@ -493,7 +496,7 @@ static void wait_for_end(struct server *s, const sigset_t *set)
 {
     int sig = next_end(s, set);
     log_info("server.stopping", LOG_S("signal", sig == SIGINT ? "SIGINT" : "SIGTERM"));
-    systemd_tell(&s->systemd, "STOPPING=1\nSTATUS=answering what is under way");
+    systemd_tell(&s->systemd, "STOPPING=1\nSTATUS=finishing open requests");
     if (sig == REMOVED_SIGNAL)
         return;
     signal(SIGTERM, SIG_DFL); /* a second one ends it at once */

@@ -16,15 +16,15 @@ static const struct {
     {ENOSPC, "free some space on this file system"},
     {EDQUOT, "raise the quota, or make room"},
     {EIO, "look into the kernel's log, and put the data directory on a sound disk"},
-    {EACCES, "give the user that copse runs as this directory and all in it"},
-    {EPERM, "give the user that copse runs as this directory and all in it"},
+    {EACCES, "the user that copse runs as needs a directory of its own, with permission to write"},
+    {EPERM, "the user that copse runs as needs a directory of its own, with permission to write"},
     {EMFILE, "raise the limit of open files (ulimit -n, LimitNOFILE=)"},
     {ENFILE, "the whole system has too many open files: raise fs.file-max"},
     {-ERR_LOG_GONE, "do not stop this member before you have saved the data with copse backup; "
                     "copse status has the next steps"},
-    {EISDIR, "a foreign file is in the way: move it away"},
-    {ENOTDIR, "a foreign file is in the way: move it away, or give another "
-              "--data-dir"},
+    {EISDIR, "an unrelated file is in the way: move it away unless another program needs it"},
+    {ENOTDIR, "an unrelated file is in the way: move it away unless another program needs it, or "
+              "give another --data-dir"},
 };
 
 const char *disk_advice(int code)
@@ -61,7 +61,7 @@ int disk_full_or_die(const char *path, const char *what, int rv)
     if (rv >= 0 || disk_is_full(rv))
         return rv;
     log_error("wal.failed", LOG_S("file", path), LOG_S("what", what), LOG_S("reason", err_text(rv)),
-              LOG_S("effect", "the process ends; nothing was acknowledged that is not there"),
+              LOG_S("effect", "the process exits; every acknowledged write was already stored"),
               LOG_S("do", disk_advice_for_log(rv)), LOG_S("then", "start again"));
     _exit(WAL_EXIT_CODE);
 }

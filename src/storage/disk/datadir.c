@@ -241,7 +241,7 @@ static int no_datadir(const char *path, struct err *e)
     int rv = s.found != NULL
                  ? err_set(e, -ENOENT, "no member/wal in %s; did you mean %s?", path, s.found)
                  : err_set(e, -ENOENT,
-                           "%s: this is no data directory: there is no member/wal in it", path);
+                           "%s: this is not a data directory: there is no member/wal in it", path);
     mem_free(s.found);
     return rv;
 }

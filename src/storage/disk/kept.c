@@ -68,9 +68,10 @@ static void drop_oldest(struct kept *k)
 static void log_failure(struct kept *k, const char *path, int rv)
 {
     if (rv != k->purge_trouble)
-        log_warn("wal.not_purged", LOG_S("file", path), LOG_S("reason", err_text(rv)),
-                 LOG_S("effect", "it takes room, nothing is lost; copse tries again"),
-                 LOG_S("do", disk_advice_for_log(rv)));
+        log_warn(
+            "wal.not_purged", LOG_S("file", path), LOG_S("reason", err_text(rv)),
+            LOG_S("effect", "the file still uses disk space, but nothing is lost; copse retries"),
+            LOG_S("do", disk_advice_for_log(rv)));
     k->purge_trouble = rv;
 }
 

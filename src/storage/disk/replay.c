@@ -14,7 +14,7 @@
     "other member has the data, restore a backup. copse backup --salvage makes one of the data "   \
     "before the damage"
 
-#define BAD_AMONG_GOOD "a bad record, with good ones behind it"
+#define BAD_AMONG_GOOD "a bad record, with good ones after it"
 
 struct reading {
     const struct wal_conf *conf;
@@ -160,9 +160,9 @@ static int read_head(struct reading *r, const struct file_name *name, bool first
     case SEGMENT_GOOD:
         break;
     case SEGMENT_SHORT:
-        return damaged(r, window_have(&r->window, 0), "the file ends within its head");
+        return damaged(r, window_have(&r->window, 0), "the file ends within its header");
     case SEGMENT_ALIEN:
-        return damaged(r, 0, "it does not begin as a log of copse does");
+        return damaged(r, 0, "it is not a write-ahead log of copse");
     case SEGMENT_NEWER:
         return err_set(r->e, ERR_VERSION,
                        "%s: has format version %" PRIu32
@@ -171,7 +171,7 @@ static int read_head(struct reading *r, const struct file_name *name, bool first
                        r->path, h->version, SEGMENT_VERSION);
     case SEGMENT_BAD:
     default:
-        return damaged(r, 0, "the checksum of its head is wrong");
+        return damaged(r, 0, "the checksum of its header is wrong");
     }
     if (first && r->conf->cluster_id == 0)
         r->info->cluster_id = h->cluster_id;
@@ -181,7 +181,7 @@ static int read_head(struct reading *r, const struct file_name *name, bool first
     if (rv < 0)
         return rv;
     if (h->sequence != name->first || h->tail.last_index + 1 != name->second)
-        return damaged(r, 0, "it was renamed: its head names another place in the log");
+        return damaged(r, 0, "it was renamed: its header names another position in the log");
     if (first) {
         r->tail = h->tail;
         r->info->base_index = h->tail.last_index;
@@ -203,7 +203,7 @@ static int check_length(struct reading *r)
     int rv = r->conf->io->size(r->conf->io->ctx, r->fd, &size);
     if (rv < 0)
         return cannot_read(r, rv);
-    return size < r->head.bytes ? damaged(r, size, "the file was cut here") : 0;
+    return size < r->head.bytes ? damaged(r, size, "the file was truncated here") : 0;
 }
 
 /* Is there a good record at AT, as far as the window has it? */

@@ -22,11 +22,12 @@ static void log_change(const struct room *r, int trouble, uint64_t bytes)
 {
     if (trouble == ERR_LOG_GONE)
         log_error("wal.gone", LOG_S("dir", r->dir), LOG_S("reason", err_text(trouble)),
-                  LOG_S("effect", "writes are refused, reads go on; a restart loses the data"),
+                  LOG_S("effect", "writes are refused, reads still work; a restart loses the data"),
                   LOG_S("do", disk_advice_for_log(trouble)));
     else if (trouble != 0)
         log_error("wal.no_room", LOG_S("dir", r->dir), LOG_S("reason", err_text(trouble)),
-                  LOG_U("needs_bytes", bytes), LOG_S("effect", "writes are refused, reads go on"),
+                  LOG_U("needs_bytes", bytes),
+                  LOG_S("effect", "writes are refused, reads still work"),
                   LOG_S("do", disk_advice_for_log(trouble)));
     else
         log_info("wal.room_again", LOG_S("dir", r->dir));

@@ -177,7 +177,7 @@ static int look_at_stop(const struct snapfile_writer *w, struct err *e)
 {
     if (w->stop == NULL || !atomic_load(w->stop))
         return 0;
-    return err_set(e, ERR_STOPPED, "write %s: broken off", w->temporary);
+    return err_set(e, ERR_STOPPED, "write %s: interrupted", w->temporary);
 }
 
 static int put_step(struct snapfile_writer *w, const char *bytes, size_t n, struct err *e)

@@ -66,7 +66,7 @@ static void note_failure(struct spare *s, int rv, uint64_t bytes)
     else
         log_seldom(LOG_WARN, "wal.not_prepared", LOG_S("dir", s->conf.dir),
                    LOG_S("reason", err_text(rv)),
-                   LOG_S("effect", "none while the present segment has room; copse tries again"),
+                   LOG_S("effect", "none while the present segment has room; copse retries"),
                    LOG_S("do", disk_advice_for_log(rv)));
 }
 

@@ -57,8 +57,7 @@ int waldir_check(const char *wal, struct err *e)
     if (!is_link(wal) || stat(wal, &st) == 0)
         return 0;
     return err_set(e, -ENOENT,
-                   "the log directory %s links to a missing directory: is its disk mounted?",
-                   wal);
+                   "the WAL directory %s links to a missing directory: is its disk mounted?", wal);
 }
 
 char *waldir_lock_name(const char *wal)
@@ -101,8 +100,8 @@ static int first_link(const char *member, const char *wal, const char *target, s
     int rv = look(target, &c, e);
     if (rv == 0 && c.segments && !is_there(member, "snap"))
         rv = err_set(e, ERR_USAGE,
-                     "--wal-dir %s has the log of a member, and %s is new: give the --data-dir "
-                     "that belongs to it, or an empty --wal-dir",
+                     "--wal-dir %s has the write-ahead log of a member, and %s is new: give the "
+                     "--data-dir that belongs to it, or an empty --wal-dir",
                      target, member);
     return rv == 0 ? make_link(member, wal, target, e) : rv;
 }
@@ -117,12 +116,12 @@ static int advise_move(const char *now, const char *wal, const char *target, str
         return rv;
     if (c.segments)
         return err_set(e, ERR_USAGE,
-                       "the log is in %s, and --wal-dir %s has another: move the files in "
-                       "--wal-dir away, or leave the flag out",
+                       "the write-ahead log is in %s, and --wal-dir %s has another: move the files "
+                       "in --wal-dir away if no other server uses them, or leave the flag out",
                        now, target);
     return err_set(e, ERR_USAGE,
-                   "the log is in %s, not in --wal-dir %s: leave the flag out, or, to move it, "
-                   "mv %s/* %s && %s %s",
+                   "the write-ahead log is in %s, not in --wal-dir %s: leave the flag out, or, to "
+                   "move it, mv %s/* %s && %s %s",
                    now, target, now, target, is_link(wal) ? "rm" : "rmdir", wal);
 }
 
@@ -153,8 +152,8 @@ static int lead_to(const char *member, const char *wal, const char *target, stru
     struct stat st;
     if (leads_to(member, target))
         return err_set(e, ERR_USAGE,
-                       "--wal-dir %s is where the log's directory and the snapshots stand: give "
-                       "another directory, or leave the flag out",
+                       "--wal-dir %s is the directory that contains wal/ and snap/: give another "
+                       "directory, or leave the flag out",
                        target);
     if (lstat(wal, &st) < 0)
         return errno == ENOENT ? first_link(member, wal, target, e)
@@ -179,7 +178,8 @@ static int check_mounted(const char *member, const char *wal, struct err *e)
     int rv = look(wal, &c, e);
     if (rv == 0 && !c.segments)
         rv = err_set(e, ERR_USAGE,
-                     "the log directory %s links to a place without a log: is its disk mounted?",
+                     "the WAL directory %s links to a directory without a write-ahead log: is its "
+                     "disk mounted?",
                      wal);
     return rv;
 }

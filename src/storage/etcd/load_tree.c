@@ -22,7 +22,7 @@ static int take_time(struct tree_loader *l, int64_t *expires_ns, struct err *e)
     bool is_text = gojson_kind(&l->walk) == GOJSON_STRING;
     if (!is_text || span_starts(l->walk.rest, NEVER)) {
         gojson_skip(&l->walk);
-        return is_text ? 0 : refuse(e, "a time that is no text");
+        return is_text ? 0 : refuse(e, "a time that is not a string");
     }
     buf_clear(&l->value); /* the value comes later */
     gojson_string(&l->walk, &l->value);
@@ -48,7 +48,7 @@ static int take_member(struct tree_loader *l, struct bulk_node *n, struct err *e
     } else {
         gojson_skip(&l->walk);
     }
-    return ok ? 0 : refuse(e, "an index that is no number");
+    return ok ? 0 : refuse(e, "an index that is not a number");
 }
 
 static int add_node(struct tree_loader *l, struct bulk_node *n, struct err *e)
@@ -146,7 +146,7 @@ static int load_node(struct tree_loader *l, struct err *e)
     bool whole = false;
     int rv = 0;
     if (gojson_kind(&l->walk) != GOJSON_OBJECT)
-        return refuse(e, "a node that is no object");
+        return refuse(e, "a node that is not an object");
     l->passed(l->ctx, l->walk.rest.ptr);
     gojson_enter(&l->walk);
     while (rv == 0 && gojson_next_member(&l->walk, &l->name)) {

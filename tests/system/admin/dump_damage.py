@@ -63,9 +63,9 @@ def test_cut_end(log):
     for segment in log.segments:
         last = log.records(segment)[-1]
         with changed(segment, lambda whole: whole[:-20]):
-            log.expect([], segment.name, "the file was cut here")
+            log.expect([], segment.name, "the file was truncated here")
         with changed(segment, lambda whole: whole[:last["offset"] + last["bytes"] - 20]):
-            log.expect([last], "the file was cut here", "at offset %d" % last["offset"])
+            log.expect([last], "the file was truncated here", "at offset %d" % last["offset"])
     with changed(log.segments[1], lambda whole: b""):
         log.expect(log.records(log.segments[1]), "ends within its head")
 

@@ -83,7 +83,7 @@ def test_what_cannot_work_is_named():
         urls = [f.replace("P/", port) for f in (flags[0], flags[2])]
         assert code == 2, (code, words)
         want = {"--listen-client-urls " + urls[0], flags[1] + " " + urls[1]}
-        said = words.split("copse: ")[-1].split(" are one address")[0].split(" and ")
+        said = words.split("copse: ")[-1].split(" are the same address")[0].split(" and ")
         assert set(said) == want, words
         shutil.rmtree(s.dir)
 

@@ -425,7 +425,7 @@ def test_the_log_may_stand_apart():
             assert sorted(n[-4:] for n in os.listdir(wal))[-2:] == [".wal", "lock"], os.listdir(wal)
             # It is in use, whoever asks.
             done = tool("serve", "--data-dir", other, "--wal-dir", wal)
-            assert done.returncode == 2 and "has the log of a member" in done.stderr, done
+            assert done.returncode == 2 and "has the write-ahead log of a member" in done.stderr, done
             os.makedirs(os.path.join(other, "member"), exist_ok=True)
             os.symlink(wal, os.path.join(other, "member", "wal"))
             done = tool("serve", "--data-dir", other)
@@ -438,7 +438,7 @@ def test_the_log_may_stand_apart():
             assert s.ask("GET", "/v2/keys/a")[0] == 200
         # Another place is not taken for it.
         done = tool("serve", "--data-dir", data, "--wal-dir", os.path.join(top, "new"))
-        assert done.returncode == 2 and "the log is in " in done.stderr, done
+        assert done.returncode == 2 and "the write-ahead log is in " in done.stderr, done
         # Its disk is not mounted: there is nothing, or an empty directory.
         os.rename(wal, wal + ".away")
         for _ in range(2):

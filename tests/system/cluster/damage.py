@@ -205,7 +205,7 @@ def files_of_log(base, large, purged):
     yield "log: its directory is missing", missing(WAL), "refused", [WAL]
     yield "log: a directory", directory(name), "refused", [name]
     yield "log: a file in place of the directory", a_file(WAL), "refused", [WAL]
-    yield "log: of etcd", write(name, b"\4\0\0\0\0\0\0\x84" + b"etcd" * 100), "refused", [name, "does not begin as a log"]
+    yield "log: of etcd", write(name, b"\4\0\0\0\0\0\0\x84" + b"etcd" * 100), "refused", [name, "is not a write-ahead log"]
     yield "log: random bytes", write(name, random.Random(3).randbytes(5000)), "refused", [name]
     yield "log: format version 2", write(name, with_head(data, 2)), "refused", [name, "format version 2", "use the program"]
     last = [p for p in base.records() if p["record"] == "entry"][-1]
@@ -215,18 +215,18 @@ def files_of_log(base, large, purged):
     yield "log: two of one sequence", write(name[:-5] + "7.wal", data), "refused", ["two segments"]
     segments = large.files(WAL)
     assert len(segments) > 2, segments
-    yield "large: the first segment is missing", missing(segments[0]), "refused", [WAL, "what lies between is lost"]
+    yield "large: the first segment is missing", missing(segments[0]), "refused", [WAL, "the entries in between are lost"]
     yield "large: a segment in the middle is missing", missing(segments[1]), "refused", ["is missing; put it back"]
     yield "large: a segment in the middle is empty", cut(segments[1], 0), "refused", [segments[1]]
     yield "large: a segment in the middle is cut", cut(segments[1], 70000), "refused", [segments[1]]
     yield "large: the last segment is empty", cut(segments[-1], 0), "refused", [segments[-1]]
     older, newer = purged.files(SNAP)
-    yield "purged: no snapshot is left", missing(older, newer), "refused", [WAL, "what lies between is lost"]
+    yield "purged: no snapshot is left", missing(older, newer), "refused", [WAL, "the entries in between are lost"]
     yield "purged: the newest snapshot is missing", missing(newer), "sound", []
     yield "purged: the newest snapshot is damaged", flip(newer, 5000, 3), "sound", ["snapshot.damaged"]
     yield "purged: the older snapshot is missing", missing(older), "sound", []
     yield "purged: both snapshots are damaged", lambda top: (flip(newer, 5000, 3)(top), flip(older, 5000, 3)(top)), \
-        "refused", [WAL, "what lies between is lost"]
+        "refused", [WAL, "the entries in between are lost"]
 
 
 def files_of_snapshots(base):

@@ -257,7 +257,7 @@ def test_a_strange_service():
         m = g.all[0]
         with StrangeService((1 << 20) + 1) as s:
             m.launch(s.url)
-            m.logs('discovery.retry reason="the answer has more than 1048576 bytes"')
+            m.logs('discovery.retry reason="the response has more than 1048576 bytes"')
             assert m.stop() == 0 and not s.puts
         with StrangeService(1 << 20) as s:
             m.launch(s.url)

@@ -48,7 +48,7 @@ def test_a_former_proxy_says_that_it_is_no_member():
         m.ctl("member", "add", new.name, new.peer)
         settings = "default=%s,new=%s" % (m.peer, new.peer), "--initial-cluster-state", "existing"
         with new.launch(*settings):
-            new.logs("move the folder proxy out")
+            new.logs("move the subdirectory proxy out")
         os.rename(new.data + "/proxy", m.dir + "/former-proxy")
         with new.launch(*settings):
             assert new.own_id() != m.own_id()

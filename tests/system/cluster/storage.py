@@ -205,7 +205,7 @@ def test_cut_files(c):
     open(segment, "wb").write(whole)
     for size in (used - 3, used, len(whole) - 1):
         os.truncate(segment, size)
-        expect(["verify", data], 1, segment, "offset %d" % size, "the file was cut here")
+        expect(["verify", data], 1, segment, "offset %d" % size, "the file was truncated here")
     open(segment, "wb").write(whole[:used - 3].ljust(len(whole), b"\0"))
     expect(["verify", data], 0, "torn end")
     open(segment, "wb").write(whole)
@@ -226,7 +226,7 @@ def test_missing_files(c):
     for s in snapshots:
         os.rename(s, c.path(os.path.basename(s)))
     if not first.endswith("-0000000000000001.wal"):
-        expect(["verify", data], 1, "what lies between is lost")
+        expect(["verify", data], 1, "the entries in between are lost")
     for s in snapshots:
         os.rename(c.path(os.path.basename(s)), s)
     for s in segments:
@@ -252,7 +252,7 @@ def test_log_alone(c):
 
 def test_no_directory(c):
     expect(["verify", c.path("absent")], 1, "absent", "No such file")
-    expect(["verify", c.top], 1, "no data directory")
+    expect(["verify", c.top], 1, "not a data directory")
     expect(["verify"], 2, "name the directory", "verify --help")
     expect(["verify", "--nonsense", c.top], 2, "not defined: -nonsense")
     expect(["verify", c.top, "b"], 2, "unexpected argument")
@@ -275,7 +275,7 @@ def test_foreign_and_future(c):
     segment, snapshot = c.files("wal")[-1], c.files("snap")[-1]
     whole = open(segment, "rb").read()
     open(segment, "wb").write(b"\4\0\0\0\0\0\0\x84" + b"etcd" * 100)
-    expect(["verify", data], 1, "does not begin as a log of copse does")
+    expect(["verify", data], 1, "is not a write-ahead log of copse")
     head = bytearray(whole[:HEAD])
     struct.pack_into("<II", head, 8, 2, 0)
     struct.pack_into("<I", head, 12, crc32c(bytes(head)))

@@ -42,7 +42,7 @@ def test_a_grant_gives_no_rights_by_surprise(m):
     as_root(m, "user", "add", "h6:pw")
     as_root(m, "role", "add", "h6")
     for words, text in (("h6 --read /a", "Role h6 already exists"), ("h7 --read /a", "User h7 does not exist"),
-                        ("root --read /a", "meaning of its own"), ("h6 --read /a --roles h6", "in another command")):
+                        ("root --read /a", "is reserved"), ("h6 --read /a --roles h6", "Run two commands")):
         assert text in as_root(m, "user", "grant", *words.split(), status=1).stderr, words
     assert as_root(m, "user", "get", "h6").stdout.split() == ["User:", "h6", "Roles:"]
     as_root(m, "role", "get", "h7", status=1)
@@ -71,7 +71,7 @@ def test_nothing_that_exists_is_changed(m):
     as_root(m, "role", "add", "taken")
     before = [as_root(m, kind, "list").stdout for kind in ("user", "role")]
     for words, text in (("ann --generate", "User ann already exists"), ("taken:pw --read /a", "role remove taken"),
-                        ("guest:pw --read /a", "meaning of its own"), ("x:pw --generate", "either"), ("x:pw --read /a/*", "take a directory"),
+                        ("guest:pw --read /a", "is reserved"), ("x:pw --generate", "either"), ("x:pw --read /a/*", "take a directory"),
                         ("x:pw --write=", "take a directory"), ("x:%s --read /a" % ("p" * 73), "72")):
         assert text in as_root(m, "user", "add", *words.split(), status=1).stderr, words
     assert [as_root(m, kind, "list").stdout for kind in ("user", "role")] == before

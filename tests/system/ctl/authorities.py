@@ -35,7 +35,7 @@ def test_variables_name_authorities(server):
 
 
 def test_the_error_names_the_variables(server):
-    assert "unknown authority; SSL_CERT_FILE is ours, which is no readable file" in error_of(server, FILE="ours")
+    assert "unknown authority; SSL_CERT_FILE is ours, which is not a readable file" in error_of(server, FILE="ours")
     assert "unknown authority; SSL_CERT_FILE is others/ca; SSL_CERT_DIR is others" in error_of(server, FILE="others/ca", DIR="others")
     assert "SSL_CERT" not in error_of(server)
 

@@ -383,7 +383,7 @@ def test_transaction_of_a_file():
             status, _, err = b.ask(command, path, path)
             assert status == 1 and "takes one file" in err, (status, err)
         status, _, err = b.ask("txn", "/dev/null")
-        assert status == 1 and "is no JSON" in err, (status, err)
+        assert status == 1 and "is not valid JSON" in err, (status, err)
 
 
 def on_a_terminal(b, script):

@@ -154,7 +154,7 @@ def test_key_in_the_way_is_named():
     with Member() as m:
         m.put("/d/key")
         m.put("/expires", "x&ttl=600")
-        for key, said in ("/d", "/d is a directory"), ("/d/key", "/d/key is an ordinary key without a ttl"):
+        for key, said in ("/d", "/d is a directory"), ("/d/key", "/d/key is an ordinary key without a TTL"):
             assert said in m.ctl("lock", "--wait", "0", key, "--", "true", status=75).stderr
         assert m.ctl("lock", "--wait", "0", "/expires", "--", "true", status=75).stderr == ""
         m.ask("POST", "/v2/leases/l", "ttl=600")
@@ -211,7 +211,7 @@ def test_index_file_saved_by_an_editor():
             with open(m.dir + "/index", "wb") as f:
                 f.write(text.encode())
             done = m.ctl("exec-watch", "--index-file", f.name, "/k", "--", "sh", "-c", "echo $ETCD_WATCH_ACTION; false", status=1)
-            assert done.stdout == out and (out or "is no index file" in done.stderr), (text, done)
+            assert done.stdout == out and (out or "is not an index file" in done.stderr), (text, done)
 
 
 def test_program_of_exec_watch_has_no_input_and_can_be_killed():

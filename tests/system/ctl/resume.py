@@ -258,8 +258,8 @@ def test_index_file_of_another():
         path = os.path.join(scratch, "index")
         b.set("/k", "one")
         words = "exec-watch", "--index-file", path, "/k", "--", "sh", "-c", "echo $ETCD_WATCH_ACTION; exit 9"
-        for text, wanted in (("9999 0123456789abcdef\n", (9, b"get\n", b"")), ("9999 \n", (1, b"", b"is no index file of exec-watch")),
-                             ("99", (1, b"", b"is no index file of exec-watch")), ("9" * 99, (1, b"", b"is no index file of exec-watch"))):
+        for text, wanted in (("9999 0123456789abcdef\n", (9, b"get\n", b"")), ("9999 \n", (1, b"", b"is not an index file of exec-watch")),
+                             ("99", (1, b"", b"is not an index file of exec-watch")), ("9" * 99, (1, b"", b"is not an index file of exec-watch"))):
             with open(path, "w", encoding="ascii") as f:
                 f.write(text)
             got = b.client([b.server.url], *words).finish()

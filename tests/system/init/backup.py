@@ -82,7 +82,7 @@ def test_total_timeout_ends_the_transfer(m):
 
 
 def test_wrong_words(m):
-    for words, text in ((["-"], "regular file"), ([m.dir], "regular file"), (["a", "b"], "one file"), (["a", "--data-dir", m.data], "either"),
+    for words, text in ((["-"], "regular file"), ([m.dir], "regular file"), (["a", "b"], "copse backup FILE"), (["a", "--data-dir", m.data], "either"),
                         ([os.path.join(m.dir, "no", "a")], "No such file")):
         assert text in m.ctl("backup", *words, status=1, cwd=m.dir).stderr
     m.ctl_words = lambda *words: [os.environ["COPSE"], *words]  # with no option before it, the command must still reach the client

@@ -89,6 +89,6 @@ int force_new_cluster(const struct startup *s, struct log_entries *log, struct e
     log->end.vote = s->env->self;
     log->end.entries = log->n;
     log_warn("member.forced_alone", LOG_X("member", s->env->self), LOG_U("removed", removed),
-             LOG_S("do", "take --force-new-cluster away, and add new members"));
+             LOG_S("do", "remove --force-new-cluster, and add new members"));
     return 0;
 }

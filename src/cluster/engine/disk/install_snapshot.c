@@ -38,7 +38,7 @@ static void run(struct job *job)
         mem_trim(); /* this thread cannot reuse what other threads have freed */
     j->rv = snapshot_file_load(&what, &j->loaded, &j->bytes, &j->err);
     if (j->rv == 0 && j->loaded.head.cluster_id != conf->cluster_id)
-        j->rv = err_set(&j->err, ERR_FOREIGN, "%s: of another cluster", path);
+        j->rv = err_set(&j->err, ERR_FOREIGN, "%s: belongs to another cluster", path);
     if (j->rv == 0)
         snapshot_purge(conf);
     mem_free(path);
@@ -62,7 +62,7 @@ static void try_later(struct install *i)
 {
     disk_advise(&i->job->err);
     log_seldom(LOG_WARN, "install.delayed", LOG_S("error", i->job->err.text),
-               LOG_S("effect", "until it is loaded, this member stays behind; copse tries again"));
+               LOG_S("effect", "until it is loaded, this member stays behind; copse retries"));
     i->retry_ms = i->env->now_ms + RETRY_MS;
 }
 

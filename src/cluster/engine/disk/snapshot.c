@@ -96,7 +96,7 @@ int snapshot_restore(struct snapshotter *s, int64_t *time_ns, struct err *err)
         if (rv != ERR_CORRUPT)
             continue;
         log_warn("snapshot.damaged", LOG_S("error", err->text),
-                 LOG_S("effect", "set aside; the one before it and the log are tried"),
+                 LOG_S("effect", "set aside; trying the previous snapshot and the write-ahead log"),
                  LOG_S("do", "check the disk with dmesg"));
         rv = snapfile_set_aside(io, dir, list.v[i], err);
     }
@@ -314,7 +314,7 @@ void snapshot_ended(struct snapshotter *s, struct mail *mail)
         s->retry_ms = s->env->now_ms + TAKEN_MS;
     } else if (j->rv != 0) {
         log_warn("snapshot.failed", LOG_S("error", j->err.text),
-                 LOG_S("effect", "the log is kept; the next try comes by itself"),
+                 LOG_S("effect", "the write-ahead log is kept, and copse retries"),
                  LOG_S("do", disk_advice_for_log(j->rv)));
         s->retry_ms = s->env->now_ms + RETRY_MS;
         s->failed++;

@@ -45,8 +45,9 @@ static void turn_accounts_on(struct announcement *a)
     if (accounts_role(store_accounts(a->state->store), ACCOUNT_GUEST) != NULL)
         change_accounts(a, (struct account_op){.verb = ACCOUNT_DELETE_ROLE, .name = ACCOUNT_GUEST});
     change_accounts(a, (struct account_op){.verb = ACCOUNT_ENABLE});
-    log_info("auth.turning_on", LOG_S("effect", "root gets the password of --auth-root-hash, and "
-                                                "guests get no rights"));
+    log_info("auth.turning_on",
+             LOG_S("effect",
+                   "root gets the password of --auth-root-hash, and guests get no permissions"));
     a->accounts_again_ms = a->env->now_ms + a->env->election_ms;
 }
 

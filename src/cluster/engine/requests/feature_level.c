@@ -32,7 +32,7 @@ void feature_level_check(const struct feature_level *l, uint64_t peer, uint32_t 
     if (level < cluster_level(l))
         log_warn("member.too_old", LOG_MEMBER("member", peer), LOG_U("level", level),
                  LOG_U("needed", cluster_level(l)),
-                 LOG_S("effect", "it stops when it gets what it does not know"),
+                 LOG_S("effect", "that member exits at the first log entry that it cannot read"),
                  LOG_S("do", "start a newer version of copse there"));
 }
 
@@ -140,7 +140,7 @@ static void log_raise(uint32_t level, bool for_clock)
                         "the keys, and import them into a new cluster"));
     else
         log_info("level.raise", LOG_U("level", level),
-                 LOG_S("reason", "a request needs it, and every member knows it"),
+                 LOG_S("reason", "a request needs it, and every member supports it"),
                  LOG_S("effect", "older versions of copse cannot use the data any more"));
 }
 

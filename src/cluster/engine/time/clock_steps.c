@@ -33,8 +33,9 @@ static void follow(struct clock_steps *c, int64_t ahead_ns)
 {
     struct command command = {.kind = COMMAND_CLOCK,
                               .wall_offset_ns = cluster_time_wall_offset(c->env->time) + ahead_ns};
-    log_info("clock.stepped", LOG_I("seconds", ahead_ns / NS_PER_S),
-             LOG_S("effect", "expiration times are shown by the new time; no TTL changes"));
+    log_info(
+        "clock.stepped", LOG_I("seconds", ahead_ns / NS_PER_S),
+        LOG_S("effect", "expiration times are shown according to the new time; no TTL changes"));
     writes_add_own(c->writes, command_encode(&command));
     c->next_ms = c->env->now_ms + LOOK_MS;
 }
@@ -51,7 +52,7 @@ static void await_sync(struct clock_steps *c, int64_t ahead_ns)
         ahead_ns = 0;
     if (ahead_ns > CLOCK_STEP_NS)
         log_info("clock.synchronized", LOG_I("seconds", ahead_ns / NS_PER_S),
-                 LOG_S("effect", "so much more of each TTL has passed while no member ran"));
+                 LOG_S("effect", "each TTL is shortened by this time, during which no member ran"));
     cluster_time_skip(c->env->time, ahead_ns);
 }
 

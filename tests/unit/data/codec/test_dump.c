@@ -260,14 +260,14 @@ static const struct {
     {"root expires", HEAD "{\"dir\":\"/\",\"c\":0,\"m\":0,\"x\":1,\"t\":1}\n",
      "permanent directory"},
     {"no root", HEAD "{\"dir\":\"/a\",\"c\":1,\"m\":1,\"t\":1}\n", "begin with the root"},
-    {"two roots", HEAD ROOT ROOT, "a name that cannot be"},
+    {"two roots", HEAD ROOT ROOT, "an invalid name"},
     {"relative", HEAD ROOT "{\"file\":\"a\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "begin with /"},
     {"empty path", HEAD ROOT "{\"file\":\"\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "begin with /"},
-    {"no parent", HEAD ROOT "{\"file\":\"/a/b\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "no directory"},
+    {"no parent", HEAD ROOT "{\"file\":\"/a/b\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "parent directory"},
     {"below a file",
      HEAD ROOT "{\"file\":\"/a\",\"c\":1,\"m\":1,\"v\":\"\"}\n"
                "{\"file\":\"/a/b\",\"c\":1,\"m\":1,\"v\":\"\"}\n",
-     "no directory"},
+     "parent directory"},
     {"same name",
      HEAD ROOT "{\"file\":\"/a\",\"c\":1,\"m\":1,\"v\":\"\"}\n"
                "{\"dir\":\"/a\",\"c\":1,\"m\":1,\"t\":1}\n",
@@ -280,10 +280,10 @@ static const struct {
      HEAD ROOT "{\"dir\":\"/a\",\"c\":1,\"m\":1,\"t\":1}\n"
                "{\"file\":\"/b\",\"c\":1,\"m\":1,\"v\":\"\"}\n"
                "{\"file\":\"/a/c\",\"c\":1,\"m\":1,\"v\":\"\"}\n",
-     "no directory"},
-    {"double slash", HEAD ROOT "{\"file\":\"//a\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "no directory"},
+     "parent directory"},
+    {"double slash", HEAD ROOT "{\"file\":\"//a\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "parent directory"},
     {"slash at the end", HEAD ROOT "{\"file\":\"/a/\",\"c\":1,\"m\":1,\"v\":\"\"}\n",
-     "no directory"},
+     "parent directory"},
     {"newer than the store", HEAD ROOT "{\"file\":\"/a\",\"c\":1,\"m\":10,\"v\":\"\"}\n",
      "beyond the store"},
     {"older than itself", HEAD ROOT "{\"file\":\"/a\",\"c\":3,\"m\":2,\"v\":\"\"}\n",

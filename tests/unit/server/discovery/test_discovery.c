@@ -189,7 +189,7 @@ static const struct {
     {"65", 0, "_config/size is not a number from 1 to 64"},
     {"three", 0, "_config/size is not a number from 1 to 64"},
     {"3", 401, "copse role grant guest"},
-    {"3", 307, "answers with status 307"},
+    {"3", 307, "responded with HTTP status 307"},
 };
 
 TEST(bad_token, .times = CP_COUNT(bad_tokens))

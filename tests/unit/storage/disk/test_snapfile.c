@@ -440,7 +440,7 @@ TEST(stopped_within_a_piece, .times = 3) /* fast, gentle, gathered */
     int rv = snapfile_write(w, bytes, small ? 1000 : 2 * CONTENT_BYTES, &p.err);
     ck_assert_int_eq(rv, small ? 0 : ERR_STOPPED); /* small: gathered */
     ck_assert_int_eq(snapfile_commit(&w, &p.err), ERR_STOPPED);
-    ck_assert_str_eq(p.err.text, "write snap/000000000000001e-0000000000000004.tmp: broken off");
+    ck_assert_str_eq(p.err.text, "write snap/000000000000001e-0000000000000004.tmp: interrupted");
     ck_assert_uint_eq(stopping.writes, small ? 0 : 2);
     ck_assert_uint_eq(faultio_files(p.f), 1);
     p.io.pwrite = stopping.io.pwrite;

@@ -207,7 +207,7 @@ TEST(no_log_of_ours)
     rig_init(&r, 1, 4096);
     static const char etcd[100] = {4, 0, 0, 0, 0, 0, 0, (char)0x84, 8, 4};
     faultio_put(r.io, "wal/0000000000000000-0000000000000000.wal", etcd, sizeof(etcd));
-    expect(&r, ERR_CORRUPT, "does not begin as a log of copse does");
+    expect(&r, ERR_CORRUPT, "is not a write-ahead log of copse");
 }
 
 /* A crash while the next segment was made, or had records in it already that nobody was told of. */
@@ -244,10 +244,10 @@ TEST(cut_behind_a_record)
     char *path = segment_copy(&r, 0, &bytes, &len);
     faultio_put(r.io, path, bytes, 96 + 24 + 16 + 8);
     ck_assert_int_eq(rig_open(&r), ERR_CORRUPT);
-    ck_assert_ptr_nonnull(strstr(r.err.text, "damaged at offset 144: the file was cut here"));
+    ck_assert_ptr_nonnull(strstr(r.err.text, "damaged at offset 144: the file was truncated here"));
     faultio_put(r.io, path, bytes, len - 1);
     ck_assert_int_eq(rig_open(&r), ERR_CORRUPT);
-    ck_assert_ptr_nonnull(strstr(r.err.text, "damaged at offset 4095: the file was cut here"));
+    ck_assert_ptr_nonnull(strstr(r.err.text, "damaged at offset 4095: the file was truncated here"));
     faultio_put(r.io, path, bytes, len);
     ck_assert_int_eq(rig_open(&r), 0);
     ck_assert_uint_eq(r.found.n, 1);

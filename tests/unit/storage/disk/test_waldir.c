@@ -116,16 +116,16 @@ TEST(after_a_start_that_failed)
 TEST(log_elsewhere)
 {
     make("mkdir -p d/member/wal z && touch d/member/wal/" SEGMENT);
-    refused("x", ERR_USAGE, "the log is in d/member/wal, not in --wal-dir ");
+    refused("x", ERR_USAGE, "the write-ahead log is in d/member/wal, not in --wal-dir ");
     make("rm -r d/member/wal && ln -s ../../z d/member/wal");
     refused("x", ERR_USAGE, "/z, not in --wal-dir ");
     make("rm -r d && touch x/" SEGMENT);
-    refused("x", ERR_USAGE, "has the log of a member");
+    refused("x", ERR_USAGE, "has the write-ahead log of a member");
     make("mkdir -p d/member/snap"); /* restored apart */
     settled("x");
     make("rm -r d && touch f");
     refused("f", -ENOTDIR, "there is a file of that name");
-    refused("f", -ENOTDIR, "; a foreign file is in the way: move it away");
+    refused("f", -ENOTDIR, "; an unrelated file is in the way: move it away");
 }
 
 /* The link would lead to the directory that it is in, and its lock be that of the member. */
@@ -150,8 +150,8 @@ TEST(not_mounted)
     ck_assert_int_eq(datadir_look(&d, "d", &holder, &e), -ENOENT);
     ck_assert_msg(strstr(e.text, "is its disk mounted?") != NULL, "%s", e.text);
     make("mkdir x");
-    refused("", ERR_USAGE, "without a log: is its disk mounted?");
-    refused("x", ERR_USAGE, "without a log: is its disk mounted?");
+    refused("", ERR_USAGE, "without a write-ahead log: is its disk mounted?");
+    refused("x", ERR_USAGE, "without a write-ahead log: is its disk mounted?");
     make("touch x/" SEGMENT); /* made by hand, before there were locks */
     settled("");
 }
