@@ -23,6 +23,5 @@ const struct api_route operations_routes[] = {
     {"/health", health_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_HEALTH, "GET,HEAD"},
     {"/livez", livez_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_HEALTH, "GET,HEAD"},
     {"/readyz", readyz_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEAD | ROUTE_HEALTH, "GET,HEAD"},
-    {"/metrics", metrics_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEALTH, "GET"},
     {0},
 };

@@ -7,7 +7,6 @@ api_handler backup_handle;
 api_handler health_handle;
 api_handler livez_handle;
 api_handler readyz_handle;
-api_handler metrics_handle;
 api_handler stats_self_handle;
 api_handler stats_store_handle;
 api_handler stats_leader_handle;

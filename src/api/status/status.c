@@ -3,6 +3,7 @@
 #include "api/common/reply.h"
 #include "api/routes.h"
 #include "api/status/diagnosis.h"
+#include "api/status/metrics.h"
 #include "base/json/jsonw.h"
 #include "data/store/read.h"
 
@@ -106,5 +107,6 @@ static void status_handle(const struct api_call *call, struct api_result *out)
 
 const struct api_route status_routes[] = {
     {"/v2/status", status_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {"/metrics", metrics_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEALTH, "GET"},
     {0},
 };

@@ -1,8 +1,8 @@
 /* metrics: /metrics in the text form of Prometheus: what the engine, the log and the tree tell,
  * under etcd's names where the meaning is the same, else as copse_*. */
-#include "api/common/admit.h"
-#include "api/operations/operations.h"
+#include "api/status/metrics.h"
 
+#include "api/common/admit.h"
 #include "base/proto/compat.h"
 #include "base/metric.h"
 #include "storage/disk/wal.h"
