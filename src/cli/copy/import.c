@@ -145,6 +145,12 @@ static enum exit_status send(struct session *s, struct import_plan *p, uint64_t 
                (unsigned long long)(in->expired + n.expired));
     if (rc == 0 && !session_is_etcdctl(s))
         warn_of_queue(in, index + n.written + n.refreshed + n.deleted);
+    if (rc == 0 && n.refused_ttls > 0) {
+        buf_lit(&f.text, "the server refuses to change the TTL of the directories named above, as "
+                         "etcd 3.5 does; all else was imported. A directory gets its TTL if you "
+                         "delete it and import again");
+        rc = -ENOTSUP;
+    }
 
     enum exit_status status =
         rc == 0 ? EXIT_FINE : session_fail(&f, f.connection ? EXIT_CONNECTION : EXIT_SERVER);

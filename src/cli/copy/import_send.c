@@ -5,6 +5,7 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/progress_line.h"
+#include "base/proto/limits.h"
 #include "base/proto/v2.h"
 #include "client/common/key_request.h"
 #include "client/common/refusal.h"
@@ -54,11 +55,9 @@ static bool is_deletion(const struct plan_step *s)
     return s->action == PLAN_DELETE_FILE || s->action == PLAN_DELETE_DIR;
 }
 
-/* Adds the parameters: of a deletion for the URL, of other steps for the form. */
+/* Adds all parameters but the value. */
 static void add_pairs(const struct plan_step *s, struct buf *pairs)
 {
-    if (s->action == PLAN_SET)
-        pair_value(pairs, tree_entry_value(s->entry));
     if (s->action == PLAN_REFRESH)
         pair_bool(pairs, "refresh", true);
     if (s->action == PLAN_REFRESH || s->action == PLAN_SET_DIR_TIME)
@@ -95,18 +94,29 @@ static void begin(struct sender *s, struct plan_step *step)
     struct http_exchange *exchange = http_many_idle(s->many);
     struct client_request r = {.method = "PUT",
                                .content_type = "application/x-www-form-urlencoded"};
-    struct buf path = {0};
+    struct buf path = {0}, query = {0}, *body = &exchange->body;
 
-    buf_clear(&exchange->body);
-    add_pairs(step, &exchange->body);
-    if (is_deletion(step))
-        r = (struct client_request){.method = "DELETE", .query = buf_cstr(&exchange->body)};
+    buf_clear(body);
+    add_pairs(step, is_deletion(step) ? &query : body);
+    if (step->action == PLAN_SET)
+        pair_value(body, tree_entry_value(step->entry));
+    if (is_deletion(step)) {
+        r = (struct client_request){.method = "DELETE", .query = buf_cstr(&query)};
+    } else if (body->len > LIMIT_FORM_BYTES) {
+        add_pairs(step, &query);
+        pair_bool(&query, "raw", true);
+        r.query = buf_cstr(&query);
+        r.content_type = "/"; /* invalid, so etcd refuses it instead of storing an empty value */
+        buf_clear(body);
+        buf_span(body, tree_entry_value(step->entry));
+    }
     buf_lit(&path, "/v2/keys");
     buf_span(&path, plan_step_key(step));
     r.path = buf_as_span(&path);
     exchange->user = step;
     send_request(s, exchange, r);
     buf_fini(&path);
+    buf_fini(&query);
 }
 
 /* ---- its response ---- */
@@ -151,6 +161,21 @@ static bool accept_failed_deletion(struct sender *s, const struct plan_step *ste
         return false;
     progress_line_clear(&s->progress);
     fprintf(stderr, "not deleted: %.*s: %s\n", (int)key.len, key.ptr, why);
+    return true;
+}
+
+/* etcd 3.5 refuses each update of a directory, and only the text tells that from a timeout. Prints
+ * the key, and returns true, if F is that refusal. */
+static bool note_refused_ttl(struct sender *s, const struct plan_step *step, const struct fail *f)
+{
+    struct span key = plan_step_key(step);
+
+    if (step->action != PLAN_SET_DIR_TIME || f->code != V2_RAFT_INTERNAL ||
+        !span_contains(buf_as_span(&f->text), SPAN("Not a file")))
+        return false;
+    s->counts->refused_ttls++;
+    progress_line_clear(&s->progress);
+    fprintf(stderr, "TTL not changed: %.*s\n", (int)key.len, key.ptr);
     return true;
 }
 
@@ -206,7 +231,10 @@ static void finish(struct sender *s, struct http_exchange *exchange)
             begin(s, step);
             return;
         }
-        if (!accept_failed_deletion(s, step, exchange->fail.code))
+        if (exchange->fail.code == V2_INVALID_FORM && step->action == PLAN_SET)
+            buf_lit(&exchange->fail.text, "; the value is too large for this server");
+        if (!note_refused_ttl(s, step, &exchange->fail) &&
+            !accept_failed_deletion(s, step, exchange->fail.code))
             fail_with(s, step, rc, &exchange->fail);
     }
     s->done++;

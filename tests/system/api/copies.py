@@ -150,6 +150,24 @@ def test_bytes_are_carried():
             assert client(b, "import", text=text)[0].startswith("0 written")
 
 
+def test_the_largest_values_are_carried():
+    """They do not fit into a form. etcd must refuse them, and not store an empty value."""
+    values = {"/text": b"x" * (10 << 20), "/escaped": b"\xff" + b"&" * (4 << 20)}
+    with Member() as a, Member() as b:
+        for key, value in values.items():
+            assert a.ask("PUT", "/v2/keys%s?raw&ttl=9000" % key, value).status < 300
+        text = a.ctl("export").stdout
+        b.ctl("import", input=text)
+        assert all(b.ask("GET", "/v2/keys%s?raw" % key).body == value for key, value in values.items())
+        assert "ttl" in b.node("/text")
+        beyond = json.dumps({"key": "/beyond", "value": "x" * ((10 << 20) + 1)})
+        assert "too large for this server" in b.ctl("import", input=beyond, status=4).stderr
+    if Etcd.program:
+        with Etcd() as etcd:
+            assert etcd.ctl("import", input=text, status=None).returncode != 0
+            assert list(shown(etcd)) == ["/"]
+
+
 def test_input_as_people_save_it():
     with Member() as m:
         for key, value in ("/a/b", "é\U0001f600\r\n"), ("/a/long", "v" * 600000), ("/c", ""):
@@ -366,6 +384,24 @@ def test_no_write_is_sent_twice():
             assert "closed the connection without an answer" in messages and " of 1000 lines done; " in messages, messages
             assert len(mock.seen) > 500 and len(set(mock.seen)) == len(mock.seen), sorted(mock.seen)[:20]
             assert by_proxy == mock.seen[0].startswith(url), mock.seen[0]
+
+
+def test_a_refused_ttl_does_not_stop_the_rest():
+    """etcd 3.5 refuses each update of a directory. Here one is to get a TTL, and the other to lose it."""
+    with Member() as server:
+        def like_3_5(request):
+            if b"prevExist=true&dir=true" in request.body:
+                request.reply(500, '{"errorCode":300,"message":"Raft Internal Error","cause":"nodePath /1/d : Not a file ()","index":0}')
+            else:
+                response = server.ask(request.command, request.path, request.body or None)
+                request.reply(response.status, response.text)
+        put(server, "/gets/old", value="1")
+        put(server, "/loses", dir="true", ttl=9000)
+        text = '{"key":"/gets","dir":true,"ttl":9000} {"key":"/gets/a","value":"1"} {"key":"/loses/b","value":"2"} {"exported":"/"}'
+        with Mock(like_3_5) as mock:
+            messages = client(mock.url, *PATIENT, "import", "--delete", text=text, status=4)[1]
+        assert "TTL not changed: /gets\n" in messages and "TTL not changed: /loses\n" in messages, messages
+        assert [server.get(key) for key in ("/gets/a", "/loses/b", "/gets/old")] == ["1", "2", None]
 
 
 def test_response_without_a_body():
