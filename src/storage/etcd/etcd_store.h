@@ -18,6 +18,7 @@ struct etcd_store {
     struct name_list left_accounts; /* users and roles that were left out */
     uint64_t loaded_index;          /* of the snapshot; 0: none */
     uint64_t learner_id;            /* the member that has no vote; 0: none */
+    bool is_3_5;                    /* the log is replayed by the rules of that version */
     bool has_v3_writes;             /* among the entries that were replayed */
     bool may_be_damaged;            /* U+FFFD stands in the snapshot */
 };

@@ -41,13 +41,15 @@ bool member_was_removed_before(struct etcd_store *s, struct span path)
 
 struct peers {
     struct gojson_walk urls;
-    bool promotes;
+    bool promotes, is_learner;
 };
 
 static bool read_peers(struct span json, struct peers *out)
 {
-    const struct gojson_field fields[] = {
-        {"peerURLs", .list = &out->urls}, {"isPromote", .flag = &out->promotes}, {0}};
+    const struct gojson_field fields[] = {{"peerURLs", .list = &out->urls},
+                                          {"isPromote", .flag = &out->promotes},
+                                          {"isLearner", .flag = &out->is_learner},
+                                          {0}};
     struct buf strings = {0};
     *out = (struct peers){.promotes = false};
     bool valid = gojson_parse(json, (struct gojson_field){.object = fields}, &strings);
@@ -104,6 +106,22 @@ static void put(struct etcd_store *s, const char *path, struct span value, enum 
     (void)replay_op(s, op, 0, 0);
 }
 
+/* etcd allows one learner, and promotes only that one. It goes by the stored attributes, from which
+ * an update of the URLs can drop the flag. */
+static bool breaks_learner_rules(struct etcd_store *s, enum change_type type, uint64_t id,
+                                 const struct peers *change)
+{
+    char path[PATH_MAX_BYTES];
+    struct node_view view;
+    struct peers stored;
+    snprintf(path, sizeof(path), MEMBERS "/%" PRIx64 RAFT_ATTRIBUTES, s->learner_id);
+    bool has_learner = etcd_store_find(s, span_of(path), &view) && !view.dir &&
+                       read_peers(view.value, &stored) && stored.is_learner;
+    if (change->promotes)
+        return !has_learner || id != s->learner_id;
+    return type == CHANGE_ADD_LEARNER && has_learner;
+}
+
 bool member_change_replay(struct etcd_store *s, struct span change)
 {
     enum { TYPE = 2, ID = 3, MEMBER = 4 };
@@ -120,7 +138,8 @@ bool member_change_replay(struct etcd_store *s, struct span change)
     enum change_type type = (enum change_type)m.number[TYPE];
     bool known = exists(s, member);
     bool wants_known = type == CHANGE_REMOVE || type == CHANGE_UPDATE || peers.promotes;
-    if (exists(s, removed) || known != wants_known)
+    if (exists(s, removed) || known != wants_known ||
+        breaks_learner_rules(s, type, m.number[ID], &peers))
         return true; /* refused, though it is in the log */
     if (s->learner_id == m.number[ID] && (type == CHANGE_REMOVE || peers.promotes))
         s->learner_id = 0;

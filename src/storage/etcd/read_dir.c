@@ -106,6 +106,7 @@ static int replay_log(struct reading *r, struct err *e)
 {
     uint64_t from = r->last_index > 0 ? 90 : 0;
     int rv = 0;
+    replay_choose_rules(r->state, r->log.entries, r->log.n);
     for (size_t i = 0; rv == 0 && i < r->log.n; i++) {
         rv = replay_entry(r->state, r->log.entries[i], r->conf->now_ns, &r->last_term, e);
         if (i % PROGRESS_ENTRIES == 0)

@@ -7,6 +7,11 @@
 
 #include <inttypes.h>
 
+#define VERSION_PATH SPAN("/0/version")
+
+/* Fields of an entry. */
+enum { TYPE = 1, TERM = 2, INDEX = 3, DATA = 4, TYPE_MEMBER_CHANGE = 1 };
+
 /* Fields of a request. */
 enum {
     METHOD = 2,
@@ -93,11 +98,9 @@ static bool read_verb(struct span method, enum op_verb *out)
 /* quirk: etcd 3.5 logs the update of a directory, and then fails it (update_of_a_directory). */
 static bool failed_in_3_5(struct etcd_store *s, const struct store_op *op)
 {
-    struct node_view version, node;
-    return op->verb == OP_PUT && op->exist == OP_EXIST_YES &&
-           etcd_store_find(s, SPAN("/0/version"), &version) &&
-           span_starts(version.value, SPAN("3.5.")) && etcd_store_find(s, op->path, &node) &&
-           node.dir;
+    struct node_view node;
+    return s->is_3_5 && op->verb == OP_PUT && op->exist == OP_EXIST_YES &&
+           etcd_store_find(s, op->path, &node) && node.dir;
 }
 
 static void replay_write(struct etcd_store *s, const struct protobuf *r, enum op_verb verb,
@@ -122,35 +125,55 @@ static void replay_write(struct etcd_store *s, const struct protobuf *r, enum op
     buf_fini(&path);
 }
 
-/* A request as 2.x writes it, or, of 3.x, one in an envelope for all kinds of requests. Those of
- * the v3 API are only noted. */
+/* A request as 2.x writes it, or, of 3.x, one in an envelope for all kinds of requests. One of the
+ * v3 API has no METHOD. */
+static bool read_request(struct span data, struct protobuf *r)
+{
+    enum op_verb verb;
+    if (!protobuf_read(data, r))
+        return false;
+    struct span method = r->bytes[METHOD];
+    bool is_envelope = r->has[METHOD] && !read_verb(method, &verb) &&
+                       !span_eq(method, SPAN("SYNC")) && !span_eq(method, SPAN("QGET"));
+    return !is_envelope || protobuf_read(method, r);
+}
+
+/* Requests of the v3 API are only noted. */
 static bool replay_request(struct etcd_store *s, struct span data, int64_t now_ns)
 {
     struct protobuf r;
     enum op_verb verb;
-    if (!protobuf_read(data, &r))
+    if (!read_request(data, &r))
         return false;
-    if (!r.has[METHOD] && (r.has[V3_PUT] || r.has[V3_DELETE] || r.has[V3_TRANSACTION]))
-        s->has_v3_writes = true;
-    for (int envelopes = 0; envelopes < 2 && r.has[METHOD]; envelopes++) {
-        if (read_verb(r.bytes[METHOD], &verb)) {
-            replay_write(s, &r, verb, now_ns);
-            return true;
-        }
-        if (span_eq(r.bytes[METHOD], SPAN("SYNC")))
-            expire(s, (int64_t)r.number[TIME_NS], now_ns);
-        if (span_eq(r.bytes[METHOD], SPAN("SYNC")) || span_eq(r.bytes[METHOD], SPAN("QGET")))
-            return true;
-        if (envelopes == 0 && !protobuf_read(r.bytes[METHOD], &r))
-            return false;
-    }
+    if (!r.has[METHOD])
+        s->has_v3_writes |= r.has[V3_PUT] || r.has[V3_DELETE] || r.has[V3_TRANSACTION];
+    else if (read_verb(r.bytes[METHOD], &verb))
+        replay_write(s, &r, verb, now_ns);
+    else if (span_eq(r.bytes[METHOD], SPAN("SYNC")))
+        expire(s, (int64_t)r.number[TIME_NS], now_ns);
     return true;
+}
+
+static struct span last_version(struct etcd_store *s, const struct span *entries, size_t n)
+{
+    struct protobuf entry, r;
+    struct node_view node;
+    for (size_t i = n; i-- > 0;)
+        if (protobuf_read(entries[i], &entry) && entry.number[TYPE] != TYPE_MEMBER_CHANGE &&
+            read_request(entry.bytes[DATA], &r) && span_eq(r.bytes[METHOD], SPAN("PUT")) &&
+            span_eq(r.bytes[PATH], VERSION_PATH))
+            return r.bytes[VALUE];
+    return etcd_store_find(s, VERSION_PATH, &node) ? node.value : SPAN("");
+}
+
+void replay_choose_rules(struct etcd_store *s, const struct span *entries, size_t n)
+{
+    s->is_3_5 = span_starts(last_version(s, entries, n), SPAN("3.5."));
 }
 
 int replay_entry(struct etcd_store *s, struct span entry, int64_t now_ns, uint64_t *term,
                  struct err *e)
 {
-    enum { TYPE = 1, TERM = 2, INDEX = 3, DATA = 4, TYPE_MEMBER_CHANGE = 1 };
     struct protobuf m;
     bool known = protobuf_read(entry, &m) && m.number[TERM] <= LIMIT_ETCD_INDEX &&
                  (m.number[TYPE] == TYPE_MEMBER_CHANGE ? member_change_replay(s, m.bytes[DATA])

@@ -3,6 +3,9 @@
 
 #include "storage/etcd/etcd_store.h"
 
+/* Call before the N ENTRIES after the snapshot are replayed. At each start, etcd replays all of
+ * them by its own rules, whichever version has written them. So the cluster's last version counts. */
+void replay_choose_rules(struct etcd_store *s, const struct span *entries, size_t n);
 /* ENTRY is the message in a record of the log. Gives its term. ERR_CORRUPT: it is none that etcd
  * writes. */
 int replay_entry(struct etcd_store *s, struct span entry, int64_t now_ns, uint64_t *term,

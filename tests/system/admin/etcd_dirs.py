@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick address
-"""etcd_dirs.py [TEST...] - data directories that etcd 2.3 and 3.4 have written (tests/system/admin/etcd/*.tar.xz): a server on what copse
+"""etcd_dirs.py [TEST...] - data directories that etcd 2.3 to 3.5 have written (tests/system/admin/etcd/*.tar.xz): a server on what copse
 restores of them answers as that etcd did (*.jsonl beside them)."""
 import base64
 import glob
@@ -120,6 +120,13 @@ def test_snapshots_of_3_4():
 def test_snapshots_of_2_3():
     with tempfile.TemporaryDirectory() as top:
         check("snapshots-2.3", unpack("snapshots-2.3", top), top)
+
+
+def test_entries_that_etcd_does_not_count():
+    """3.4 has updated a directory, which failed when 3.5 replayed the log. Then 3.5 has refused a second learner. After each of
+    the two, a key was swapped by its index."""
+    with tempfile.TemporaryDirectory() as top:
+        check("upgraded-3.5", unpack("upgraded-3.5", top), top)
 
 
 def test_a_backup_of_etcdctl():

@@ -55,6 +55,7 @@ TEST(update_of_a_directory, .times = 2)
         .verb = OP_PUT, .path = SPAN("/0/version"), .value = span_of(_i == 0 ? "3.4.0" : "3.5.0")};
     struct buf update = {0};
     ck_assert(replay_op(s, version, 0, NOW));
+    replay_choose_rules(s, NULL, 0);
     write(s, "PUT", SPAN("/1/d/a"), 0);
     message_bytes(&update, 2, SPAN("PUT"));
     message_bytes(&update, 3, SPAN("/1/d"));
@@ -95,7 +96,10 @@ static const struct {
     {0, 1, "{\"id\":1,\"peerURLs\":[\"http://b:1\"]}", 1}, /* known */
     {0, 2, "{\"id\":2,\"peerURLs\":[\"http://a:1\"]}", 1}, /* the URL is taken */
     {3, 2, "{\"id\":2,\"peerURLs\":[\"http://b:1\"],\"isLearner\":true}", 2},
+    {3, 6, "{\"id\":6,\"peerURLs\":[\"http://e:1\"],\"isLearner\":true}", 2}, /* a second one */
+    {0, 1, "{\"id\":1,\"peerURLs\":null,\"isPromote\":true}", 2},             /* no learner */
     {3, 2, "{\"id\":2,\"peerURLs\":null,\"isPromote\":true}", 3},
+    {0, 2, "{\"id\":2,\"peerURLs\":null,\"isPromote\":true}", 3}, /* promoted already */
     {0, 5, "{\"id\":5,\"peerURLs\":[\"http://b:1\"]}", 3}, /* taken by the promoted one */
     {2, 3, "{\"id\":3,\"peerURLs\":[\"http://c:1\"]}", 3}, /* unknown */
     {2, 2, "{\"id\":2,\"peerURLs\":[\"http://c:1\"]}", 4},
