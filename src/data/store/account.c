@@ -246,7 +246,10 @@ bool accounts_add_user(struct accounts *a, struct span name, struct span hash, s
 
 bool accounts_add_role(struct accounts *a, struct span name, struct texts read, struct texts write)
 {
-    if (a->n_roles == LIMIT_ACCOUNTS || span_eq(name, ACCOUNT_ROOT) ||
+    /* Enabling authentication adds the role guest even at the limit. */
+    bool has_guest = span_eq(name, ACCOUNT_GUEST) || accounts_role(a, ACCOUNT_GUEST) != NULL;
+
+    if (a->n_roles >= LIMIT_ACCOUNTS + (has_guest ? 1u : 0u) || span_eq(name, ACCOUNT_ROOT) ||
         read.n > LIMIT_ACCOUNT_LIST || write.n > LIMIT_ACCOUNT_LIST ||
         (a->n_roles > 0 && span_cmp(a->roles[a->n_roles - 1]->name, name) >= 0))
         return false;
