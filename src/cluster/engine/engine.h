@@ -74,6 +74,8 @@ void engine_receive(struct engine *e, struct frame *f);
 /* Nobody listens any more at the URLs of PEER, which was there before: its process has ended. Any
  * thread. */
 void engine_lost(struct engine *e, uint64_t peer);
+/* The file of the snapshot at INDEX is unusable. Writes another, unless there is a newer one. */
+void engine_replace_snapshot(struct engine *e, uint64_t index);
 /* PEER has opened a stream, and knows the feature levels up to LEVEL. Before what the stream
  * brings. Any thread. */
 void engine_peer_level(struct engine *e, uint64_t peer, uint32_t level);

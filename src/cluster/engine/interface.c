@@ -242,6 +242,12 @@ void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free
     atomic_store(&e->published.certificate_end_s, certificate_end_s);
 }
 
+void engine_replace_snapshot(struct engine *e, uint64_t index)
+{
+    atomic_store(&e->snapshots.lost_index, index);
+    engine_poke(e);
+}
+
 void engine_check_files(struct engine *e)
 {
     uint64_t index = metric_get(&e->published.figures[FIGURE_SNAPSHOT_INDEX]);

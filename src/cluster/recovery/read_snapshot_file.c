@@ -111,6 +111,17 @@ static bool is_changed(const struct source *f)
     return sum_up(f, f->size - n + line, &sum, &err) == 0 && sum != said;
 }
 
+bool snapshot_file_is_damaged(const struct diskio *io, const char *path)
+{
+    struct source f = {.of = &(struct snapload){.io = io},
+                       .fd = io->open(io->ctx, path, O_RDONLY, 0)};
+    if (f.fd < 0)
+        return false;
+    bool is_damaged = io->size(io->ctx, f.fd, &f.size) == 0 && is_changed(&f);
+    io->close(io->ctx, f.fd);
+    return is_damaged;
+}
+
 static int load_from(const struct source *f, struct load *load, struct load_result *out,
                      struct err *e)
 {

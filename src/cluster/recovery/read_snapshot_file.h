@@ -22,6 +22,9 @@ struct snapload {
  * stopped. *OUT is zeroed on failure. */
 int snapshot_file_load(const struct snapload *what, struct load_result *out, uint64_t *bytes,
                        struct err *e) CP_MUST_CHECK;
+/* Returns true if the checksum in the file's last line is wrong or missing, which proves damage.
+ * Returns false if the file cannot be read. */
+bool snapshot_file_is_damaged(const struct diskio *io, const char *path);
 /* As snapshot_file_load, and keeps nothing (load_new_check): with little memory. */
 int snapshot_file_check(const struct snapload *what, struct load_result *out, uint64_t *bytes,
                         struct err *e) CP_MUST_CHECK;

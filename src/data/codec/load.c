@@ -436,3 +436,12 @@ int load_finish(struct load *l, struct load_result *out, struct err *e)
     l->got = (struct load_result){0};
     return 0;
 }
+
+int load_finish_check(struct load *l, struct err *e)
+{
+    struct load_result unused;
+    int rv = load_finish(l, &unused, e);
+
+    load_result_fini(&unused);
+    return rv;
+}

@@ -33,6 +33,8 @@ int load_feed(struct load *l, struct span bytes, struct err *e) CP_MUST_CHECK;
 /* Once all is fed: gives what was loaded; or an error, ERR_CORRUPT also when the end is missing.
  * Only load_free will do afterwards. */
 int load_finish(struct load *l, struct load_result *out, struct err *e) CP_MUST_CHECK;
+/* As load_finish, for a caller that only wants to know whether the bytes can be loaded. */
+int load_finish_check(struct load *l, struct err *e) CP_MUST_CHECK;
 /* The head as far as it has been read, without references; NULL before the first line. */
 const struct dump_head *load_head(const struct load *l);
 /* Appends the last line as it would have to come next. For tests. */

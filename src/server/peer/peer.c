@@ -257,6 +257,16 @@ static void on_lost(void *ctx, uint64_t id)
     pthread_mutex_unlock(&p->lock);
 }
 
+static void on_snapshot_unusable(void *ctx, uint64_t index)
+{
+    struct peer *p = ctx;
+
+    pthread_mutex_lock(&p->lock);
+    if (p->engine != NULL)
+        engine_replace_snapshot(p->engine, index);
+    pthread_mutex_unlock(&p->lock);
+}
+
 int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
 {
     struct peer *p = mem_zalloc(sizeof(*p));
@@ -275,7 +285,7 @@ int peer_new(struct peer **out, const struct peer_conf *conf, struct err *e)
     if (rc == 0)
         rc = stream_sender_start(&p->streams, &streams, e);
     if (rc == 0)
-        rc = snapshot_sender_start(&p->snapshots, &p->conf, e);
+        rc = snapshot_sender_start(&p->snapshots, &p->conf, on_snapshot_unusable, p, e);
     if (rc != 0) {
         peer_free(p);
         return rc;

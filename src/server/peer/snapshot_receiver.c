@@ -209,8 +209,8 @@ void snapshot_receiver_credit(struct peer_server *g, struct piece *p)
     a->waiting -= p->n;
     if (p->rc != 0 && a->rc == 0) {
         a->rc = p->rc;
-        log_error("snapshot.not_received", LOG_MEMBER("from", a->in.from),
-                  LOG_U("index", a->in.id.index), LOG_S("reason", a->in.err.text));
+        log_seldom(LOG_ERROR, "snapshot.not_received", LOG_MEMBER("from", a->in.from),
+                   LOG_U("index", a->in.id.index), LOG_S("reason", a->in.err.text));
     }
     mem_free(p);
     if (last)

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "cluster/recovery/read_snapshot_file.h"
 #include "server/peer/peer.h"
 #include "server/peer/protocol.h"
 #include "storage/disk/snapfile.h"
@@ -31,12 +32,15 @@ struct job {
     uint64_t sent;     /* of head, file and checksum */
     uint64_t moved_ms; /* when libcurl last took some of it */
     uint32_t crc;
-    struct err err; /* of the disk */
+    struct load *check; /* has seen what was sent of the file */
+    struct err err;     /* of the disk, or of that check */
 };
 
 struct snapshot_sender {
     /* Fixed. */
     const struct peer_conf *conf;
+    snapshot_unusable_fn *unusable;
+    void *ctx;
     pthread_t thread;
     struct mailbox mailbox;
     /* Atomic: snapshot_sender_stop sets. */
@@ -50,7 +54,8 @@ static size_t read_file(struct job *j, uint64_t at, char *bytes, size_t n)
 {
     if (n > j->size - at)
         n = (size_t)(j->size - at);
-    if (snapfile_read(j->reader, at, bytes, n, &j->err) != 0)
+    if (snapfile_read(j->reader, at, bytes, n, &j->err) != 0 ||
+        load_feed(j->check, span_make(bytes, n), &j->err) != 0)
         return CURL_READFUNC_ABORT;
     j->crc = crc32c(j->crc, bytes, n);
     return n;
@@ -77,6 +82,8 @@ static size_t job_read(void *ctx, char *bytes, size_t n)
         got = copy(buf_as_span(&j->head), j->sent, bytes, n);
     } else if (j->sent < crc_at) {
         got = read_file(j, j->sent - file_at, bytes, n);
+    } else if (j->sent == crc_at && load_finish_check(j->check, &j->err) != 0) {
+        got = CURL_READFUNC_ABORT;
     } else {
         uint32_t crc = htole32(j->crc);
 
@@ -92,6 +99,8 @@ static void begin_request(struct snapshot_sender *u, struct job *j)
 {
     j->sent = 0;
     j->crc = 0;
+    load_free(j->check);
+    j->check = load_new_check();
     outgoing_request_init(&j->request, u->conf, j->link->id, j->link->urls[j->url],
                           PROTOCOL_SNAPSHOT);
     outgoing_request_header(&j->request, PROTOCOL_H_INDEX, j->id.index);
@@ -108,6 +117,7 @@ static void job_free(struct job *j)
     list_del(&j->place);
     if (j->reader != NULL)
         snapfile_close(j->reader);
+    load_free(j->check);
     buf_fini(&j->head);
     frame_free(j->frame);
     atomic_store(&j->link->uploading, false);
@@ -138,6 +148,26 @@ static void begin(struct snapshot_sender *u, struct job *j)
     begin_request(u, j);
 }
 
+/* A file that merely fails to be read stays in place, because the next start may need it. */
+static void replace_file(struct snapshot_sender *u, const struct job *j)
+{
+    const char *path = snapfile_name(j->reader);
+    struct err e;
+
+    if (snapshot_file_is_damaged(u->conf->io, path)) {
+        int rc = snapfile_set_aside(u->conf->io, u->conf->snap_dir, j->id, &e);
+
+        log_warn("snapshot.damaged", LOG_S("file", path), LOG_S("error", j->err.text),
+                 LOG_S("effect", rc == 0 ? "set aside; copse writes another from memory" : e.text),
+                 LOG_S("do", "check the disk with dmesg"));
+    } else {
+        log_seldom(LOG_WARN, "snapshot.unreadable", LOG_S("file", path),
+                   LOG_S("error", j->err.text), LOG_S("effect", "copse writes another from memory"),
+                   LOG_S("do", "check the disk with dmesg"));
+    }
+    u->unusable(u->ctx, j->id.index);
+}
+
 static void end(struct snapshot_sender *u, struct job *j)
 {
     int status = call_status(&j->request.call);
@@ -150,7 +180,8 @@ static void end(struct snapshot_sender *u, struct job *j)
             clock_mono_ms());
         job_free(j);
     } else if (j->err.code != 0) {
-        fail(j, j->err.text);
+        replace_file(u, j);
+        job_free(j);
     } else if (status == 0 && !j->request.accepted && j->url + 1 < j->link->n_urls) {
         call_fini(&j->request.call);
         j->url++;
@@ -206,12 +237,15 @@ static void *snapshot_sender_main(void *sender)
     return NULL;
 }
 
-int snapshot_sender_start(struct snapshot_sender **out, const struct peer_conf *conf, struct err *e)
+int snapshot_sender_start(struct snapshot_sender **out, const struct peer_conf *conf,
+                          snapshot_unusable_fn *unusable, void *ctx, struct err *e)
 {
     struct snapshot_sender *u = mem_zalloc(sizeof(*u));
     int rc;
 
     u->conf = conf;
+    u->unusable = unusable;
+    u->ctx = ctx;
     list_init(&u->jobs);
     rc = mailbox_init(&u->mailbox, LIMIT_MEMBERS);
     if (rc < 0) {

@@ -6,6 +6,7 @@
 #include "base/proto/limits.h"
 #include "base/thread.h"
 #include "cluster/engine/engine.h"
+#include "data/codec/load.h"
 
 #include <poll.h>
 
@@ -27,6 +28,9 @@ static int finish(struct snapshot_writer *d, struct incoming *in)
     if (in->written_crc != in->crc)
         return err_set(&in->err, ERR_CORRUPT, "checksum %08x, sent was %08x", in->written_crc,
                        in->crc);
+    if (load_finish_check(in->check, &in->err) != 0)
+        return err_wrap(&in->err, "the sender's snapshot arrived intact, but cannot be loaded. Run "
+                                  "copse verify on the sender, and restart it");
     rc = snapfile_commit(&in->writer, &in->err);
     if (rc != 0)
         return rc;
@@ -37,26 +41,42 @@ static int finish(struct snapshot_writer *d, struct incoming *in)
     return 0;
 }
 
+static void release(struct incoming *in)
+{
+    snapfile_abort(&in->writer);
+    load_free(in->check);
+    in->check = NULL;
+}
+
+static int take_bytes(struct incoming *in, struct span bytes)
+{
+    /* finish reports a failure, once the checksum shows whether the network is to blame. */
+    int reported_later CP_UNUSED = load_feed(in->check, bytes, NULL);
+
+    in->written_crc = crc32c(in->written_crc, bytes.ptr, bytes.len);
+    return snapfile_write(in->writer, bytes.ptr, bytes.len, &in->err);
+}
+
 static int work(struct snapshot_writer *d, struct piece *p)
 {
     struct incoming *in = p->in;
 
     switch ((enum piece_kind)p->mail.kind) {
     case PIECE_BEGIN:
+        in->check = load_new_check();
         return snapfile_begin(&in->writer, d->conf.io, d->conf.snap_dir, in->id, &in->err);
     case PIECE_BYTES:
         if (in->err.code != 0)
             return in->err.code;
-        in->written_crc = crc32c(in->written_crc, p->bytes, p->n);
-        return snapfile_write(in->writer, p->bytes, p->n, &in->err);
+        return take_bytes(in, span_make(p->bytes, p->n));
     case PIECE_END: {
         int rc = finish(d, in);
 
-        snapfile_abort(&in->writer);
+        release(in);
         return rc;
     }
     case PIECE_ABORT:
-        snapfile_abort(&in->writer);
+        release(in);
         return 0;
     }
     CP_NEVER("a piece of no kind");

@@ -1,5 +1,6 @@
 /* snapshot_writer: the thread that writes the snapshots that come in. The receiver hands it pieces
- * and gets each back when it is written, which bounds what waits. */
+ * and gets each back when it is written, which bounds what waits. A file that cannot be loaded is
+ * refused here, because consensus gives up its log as soon as it hears of a snapshot. */
 #pragma once
 
 #include "base/err.h"
@@ -22,6 +23,7 @@ struct incoming {
     /* Writer's thread only. */
     struct snapfile_writer *writer;
     uint32_t written_crc;
+    struct load *check; /* has seen what was written */
     struct err
         err; /* the first failure; the receiver may read it when a piece came back with rc < 0 */
 };

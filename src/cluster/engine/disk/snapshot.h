@@ -40,7 +40,7 @@ struct snapshotter {
     bool lacks_pin;              /* one is due, but readers hold all pins */
     uint64_t retry_ms;           /* after a failure: not before this */
     uint64_t failed;             /* since the start */
-    _Atomic uint64_t lost_index; /* snapshot_check_file has missed this one; 0: none */
+    _Atomic uint64_t lost_index; /* any thread sets: its file is gone or unusable; 0: none */
     struct histogram duration;   /* any thread reads */
 };
 

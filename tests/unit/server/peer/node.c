@@ -46,6 +46,11 @@ void engine_lost(struct engine *e, uint64_t peer)
     pthread_mutex_unlock(&e->lock);
 }
 
+void engine_replace_snapshot(struct engine *e, uint64_t index)
+{
+    e->replaced_index = index;
+}
+
 void engine_peer_closed(struct engine *e, uint64_t peer)
 {
     e->closed = peer;
@@ -143,7 +148,7 @@ static void begin(struct node *n)
     n->api.engine = &n->engine;
 }
 
-void node_init(struct node *n, uint64_t id)
+void node_make(struct node *n, uint64_t id)
 {
     node_init_tls(n, id, NULL, NULL);
 }

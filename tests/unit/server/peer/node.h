@@ -17,6 +17,7 @@ struct engine {
     unsigned n, removed;
     bool is_held; /* see node_hold */
     _Atomic uint64_t closed;
+    _Atomic uint64_t replaced_index; /* of the last snapshot that was unusable */
     uint64_t lost;     /* the last one */
     uint64_t level_of; /* who opened the last stream, */
     uint32_t level;    /* and what it said */
@@ -40,7 +41,7 @@ struct node {
 };
 
 /* Listens; not open yet. */
-void node_init(struct node *n, uint64_t id);
+void node_make(struct node *n, uint64_t id);
 /* Over TLS, which stays the caller's. */
 void node_init_tls(struct node *n, uint64_t id, struct tls *tls, const struct peer_trust *trust);
 void node_fini(struct node *n);

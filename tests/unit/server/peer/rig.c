@@ -7,8 +7,8 @@ struct node a, b;
 
 void nodes_setup(void)
 {
-    node_init(&a, 1);
-    node_init(&b, 2);
+    node_make(&a, 1);
+    node_make(&b, 2);
 }
 
 void nodes_teardown(void)

@@ -5,6 +5,7 @@
 #include "base/crc32c.h"
 #include "base/metric.h"
 #include "base/proto/limits.h"
+#include "data/codec/lines.h"
 #include "server/peer/peer_link.h"
 #include "storage/disk/snapfile.h"
 
@@ -24,46 +25,67 @@ TEST_DEFAULTS(.setup = nodes_setup, .teardown = nodes_teardown);
 #define LARGE    (64 * 1048576u)
 #define PIECE    65536u
 
-static void fill(char *piece, uint64_t at)
+#define FIRST_LINES                                                                                \
+    "{\"copse\":\"snapshot\",\"format\":3,\"cluster\":\"0000000000000001\",\"index\":1,"           \
+    "\"raft_index\":1,\"raft_term\":1,\"config_index\":1,\"time\":1,\"level\":1,"                  \
+    "\"history\":1,\"counters\":[]}\n{\"dir\":\"/\",\"c\":0,\"m\":0,\"t\":1}\n"
+
+/* Writes and clears TEXT. */
+static void write_lines(struct snapfile_writer *w, struct buf *text, struct lines_sums *sums)
 {
-    for (size_t i = 0; i < 256; i++)
-        piece[i] = (char)(i * 31 + (at >> 16));
-    for (size_t i = 256; i < PIECE; i *= 2)
-        memcpy(piece + i, piece, i);
+    struct err e;
+
+    sums->crc = crc32c(sums->crc, text->ptr, text->len);
+    ck_assert_int_eq(snapfile_write(w, text->ptr, text->len, &e), 0);
+    buf_clear(text);
 }
 
+/* Its values have so many BYTES together. */
 static void write_snapshot(struct node *n, struct snapfile_id id, uint64_t bytes)
 {
     struct snapfile_writer *w;
-    char *piece = mem_alloc(PIECE);
+    struct lines_sums sums = {.lines = 2};
+    struct buf text = {0};
     struct err e;
 
     ck_assert_int_eq(snapfile_begin(&w, &diskio_system, n->dir, id, &e), 0);
-    for (uint64_t at = 0; at < bytes; at += PIECE) {
-        fill(piece, at);
-        ck_assert_int_eq(
-            snapfile_write(w, piece, bytes - at < PIECE ? (size_t)(bytes - at) : PIECE, &e), 0);
+    buf_lit(&text, FIRST_LINES);
+    write_lines(w, &text, &sums);
+    for (uint64_t at = 0; at < bytes; at += PIECE, sums.lines++, sums.files++) {
+        uint64_t len = bytes - at < PIECE ? bytes - at : PIECE;
+
+        buf_printf(&text, "{\"file\":\"/%08" PRIx64 "\",\"c\":1,\"m\":1,\"v\":\"%*s\"}\n", at,
+                   (int)len, "");
+        sums.bytes += 8 + len;
+        write_lines(w, &text, &sums);
     }
+    lines_end(&text, &sums);
+    write_lines(w, &text, &sums);
     ck_assert_int_eq(snapfile_commit(&w, &e), 0);
-    mem_free(piece);
+    buf_fini(&text);
 }
 
-static void check_snapshot(struct node *n, struct snapfile_id id, uint64_t bytes)
+/* B has the same bytes as A. */
+static void check_snapshot(struct snapfile_id id)
 {
-    struct snapfile_reader *r;
+    struct snapfile_reader *sent, *received;
     char *want = mem_alloc(PIECE), *got = mem_alloc(PIECE);
     struct err e;
 
-    ck_assert_msg(snapfile_open(&r, &diskio_system, n->dir, id, &e) == 0, "%s", e.text);
-    ck_assert_uint_eq(snapfile_bytes(r), bytes);
+    ck_assert_int_eq(snapfile_open(&sent, &diskio_system, a.dir, id, &e), 0);
+    ck_assert_msg(snapfile_open(&received, &diskio_system, b.dir, id, &e) == 0, "%s", e.text);
+    uint64_t bytes = snapfile_bytes(sent);
+
+    ck_assert_uint_eq(snapfile_bytes(received), bytes);
     for (uint64_t at = 0; at < bytes; at += PIECE) {
         size_t len = bytes - at < PIECE ? (size_t)(bytes - at) : PIECE;
 
-        fill(want, at);
-        ck_assert_int_eq(snapfile_read(r, at, got, len, &e), 0);
+        ck_assert_int_eq(snapfile_read(sent, at, want, len, &e), 0);
+        ck_assert_int_eq(snapfile_read(received, at, got, len, &e), 0);
         ck_assert_mem_eq(want, got, len);
     }
-    snapfile_close(r);
+    snapfile_close(sent);
+    snapfile_close(received);
     mem_free(want);
     mem_free(got);
 }
@@ -138,7 +160,7 @@ TEST(a_file_arrives_before_its_message)
         before = resident_max();
         send_it(id);
         check_message(&b, id);
-        check_snapshot(&b, id, sizes[i]);
+        check_snapshot(id);
         ck_assert_int_lt(resident_max() - before, LARGE / 1024 / 2);
         ck_assert_uint_eq(count_files(&b), i + 1);
     }
@@ -200,6 +222,41 @@ TEST(a_missing_file_is_no_harm)
     ck_assert_uint_eq(node_count(&b), 0);
 }
 
+static ssize_t unreadable(void *ctx CP_UNUSED, int fd CP_UNUSED, void *bytes CP_UNUSED,
+                          size_t n CP_UNUSED, uint64_t at CP_UNUSED)
+{
+    return -EIO;
+}
+
+/* The file is empty, or cut, or the disk cannot read it. The last is no proof of damage. */
+TEST(an_unusable_file_is_replaced, .times = 3)
+{
+    static struct diskio failing; /* outlives the test, as A does */
+    struct snapfile_id id = {.index = 5, .term = 1};
+    char *path = snapfile_path(a.dir, id);
+    bool is_damaged = _i < 2;
+
+    write_snapshot(&a, id, PIECE);
+    if (is_damaged) {
+        ck_assert_int_eq(truncate(path, _i == 0 ? 0 : PIECE), 0);
+    } else {
+        failing = diskio_system;
+        failing.pread = unreadable;
+        a.io = &failing;
+    }
+    node_close(&a);
+    node_open(&a);
+    node_open(&b);
+    node_meet(&a, &b);
+    send_it(id);
+    while (a.engine.replaced_index != id.index)
+        pause_ms(1);
+    ck_assert_int_eq(access(path, F_OK), is_damaged ? -1 : 0);
+    ck_assert_uint_eq(count_files(&a), 1);
+    ck_assert_uint_eq(node_count(&b), 0);
+    mem_free(path);
+}
+
 /* The receiver's process ends in the middle, and the sender's. */
 TEST(the_end_of_either_side_leaves_nothing)
 {
@@ -256,7 +313,7 @@ TEST(a_full_disk_is_no_harm)
     ck_assert_uint_eq(count_files(&b), 0);
     send_it(id);
     check_message(&b, id);
-    check_snapshot(&b, id, LARGE);
+    check_snapshot(id);
 }
 
 /* The first piece takes longer than a stream may be silent. */
@@ -286,7 +343,7 @@ TEST(a_slow_disk_is_waited_for)
     write_snapshot(&a, id, LARGE);
     send_it(id);
     check_message(&b, id);
-    check_snapshot(&b, id, LARGE);
+    check_snapshot(id);
 }
 
 /* ---- raw ---- */
@@ -333,19 +390,25 @@ TEST(a_lost_receiver_is_given_up)
 
 struct snapshot_sender {
     struct buf head;
-    char body[100];
+    char body[512];
+    size_t body_bytes;
     uint32_t crc;
 };
 
 static void upload_init(struct snapshot_sender *u, struct snapfile_id id)
 {
     struct frame *f = message(1, 2, id);
+    struct buf text = {0};
 
     *u = (struct snapshot_sender){0};
     frame_encode(f, &u->head);
     frame_free(f);
-    memset(u->body, 'x', sizeof(u->body));
-    u->crc = crc32c(0, u->body, sizeof(u->body));
+    buf_lit(&text, FIRST_LINES);
+    lines_end(&text, &(struct lines_sums){.lines = 2, .crc = crc32c(0, text.ptr, text.len)});
+    memcpy(u->body, text.ptr, text.len);
+    u->body_bytes = text.len;
+    buf_fini(&text);
+    u->crc = crc32c(0, u->body, u->body_bytes);
 }
 
 static int begin(const struct snapshot_sender *u, uint64_t index, uint64_t bytes)
@@ -364,7 +427,7 @@ static int begin(const struct snapshot_sender *u, uint64_t index, uint64_t bytes
 static int finish(int fd, const struct snapshot_sender *u)
 {
     raw_send(fd, u->head.ptr, u->head.len);
-    raw_send(fd, u->body, sizeof(u->body));
+    raw_send(fd, u->body, u->body_bytes);
     raw_send(fd, &u->crc, 4);
 
     int status = raw_status(fd);
@@ -384,19 +447,19 @@ TEST(only_what_is_whole_is_kept)
     upload_init(&u, id);
 
     u.crc ^= 1;
-    fd = begin(&u, 9, sizeof(u.body));
+    fd = begin(&u, 9, u.body_bytes);
     ck_assert_int_eq(finish(fd, &u), 500);
     u.crc ^= 1;
 
-    fd = begin(&u, 10, sizeof(u.body)); /* another index than the message has */
+    fd = begin(&u, 10, u.body_bytes); /* another index than the message has */
     ck_assert_int_eq(finish(fd, &u), 400);
 
     u.head.ptr[u.head.len - 1] ^= 1;
-    fd = begin(&u, 9, sizeof(u.body));
+    fd = begin(&u, 9, u.body_bytes);
     ck_assert_int_eq(finish(fd, &u), 400);
     u.head.ptr[u.head.len - 1] ^= 1;
 
-    fd = begin(&u, 9, sizeof(u.body));
+    fd = begin(&u, 9, u.body_bytes);
     raw_send(fd, u.head.ptr, u.head.len);
     raw_send(fd, u.body, 50);
     while (count_files(&b) == 0) /* else it may come behind the next, and take its place */
@@ -406,10 +469,10 @@ TEST(only_what_is_whole_is_kept)
         pause_ms(1);
     ck_assert_uint_eq(node_count(&b), 0);
 
-    fd = begin(&u, 9, sizeof(u.body));
+    fd = begin(&u, 9, u.body_bytes);
     for (size_t i = 0; i < u.head.len; i++)
         raw_send(fd, u.head.ptr + i, 1);
-    for (size_t i = 0; i < sizeof(u.body); i++)
+    for (size_t i = 0; i < u.body_bytes; i++)
         raw_send(fd, u.body + i, 1);
     for (size_t i = 0; i < 4; i++)
         raw_send(fd, (const char *)&u.crc + i, 1);
@@ -417,6 +480,23 @@ TEST(only_what_is_whole_is_kept)
     close(fd);
     check_message(&b, id);
     ck_assert_uint_eq(count_files(&b), 1);
+    buf_fini(&u.head);
+}
+
+/* An older sender takes the checksum of the transfer from the rotten bytes. */
+TEST(what_cannot_be_loaded_is_refused)
+{
+    struct snapshot_sender u;
+
+    node_open(&b);
+    upload_init(&u, (struct snapfile_id){.index = 9, .term = 1});
+    for (size_t at = 0; at < u.body_bytes; at++) {
+        u.body[at] ^= 1;
+        u.crc = crc32c(0, u.body, u.body_bytes);
+        ck_assert_int_eq(finish(begin(&u, 9, u.body_bytes), &u), 500);
+        u.body[at] ^= 1;
+    }
+    ck_assert_uint_eq(count_files(&b) + node_count(&b), 0);
     buf_fini(&u.head);
 }
 
@@ -428,11 +508,11 @@ TEST(the_newest_goes_on)
 
     node_open(&b);
     upload_init(&u, (struct snapfile_id){.index = 9, .term = 1});
-    old = begin(&u, 9, sizeof(u.body));
+    old = begin(&u, 9, u.body_bytes);
     raw_send(old, u.head.ptr, u.head.len);
     while (count_files(&b) == 0)
         pause_ms(1);
-    new = begin(&u, 9, sizeof(u.body));
+    new = begin(&u, 9, u.body_bytes);
     raw_wait_end(old);
     ck_assert_int_eq(finish(new, &u), 204);
     check_message(&b, (struct snapfile_id){9, 1});
@@ -447,7 +527,7 @@ TEST(a_message_too_long_ends_the_connection)
     node_open(&b);
     upload_init(&u, (struct snapfile_id){.index = 9, .term = 1});
 
-    int fd = begin(&u, 9, sizeof(u.body));
+    int fd = begin(&u, 9, u.body_bytes);
 
     raw_send(fd, &length, sizeof(length));
     raw_wait_end(fd);

@@ -32,7 +32,7 @@ TEST(three_speak_with_each_other)
     struct node n[3];
 
     for (unsigned i = 0; i < 3; i++) {
-        node_init(&n[i], i + 1);
+        node_make(&n[i], i + 1);
         node_open(&n[i]);
     }
     for (unsigned i = 0; i < 3; i++) {
@@ -233,7 +233,7 @@ TEST(a_peer_that_is_gone_is_told)
     node_wait_lost(&a, 2);
     while (a.engine.closed != 2)
         pause_ms(1);
-    node_init(&b, 2);
+    node_make(&b, 2);
 }
 
 /* Before anything comes on its stream; without the header a peer is a program of level 1. */
@@ -268,7 +268,7 @@ TEST(all_urls_are_tried)
 {
     struct node none;
 
-    node_init(&none, 3);
+    node_make(&none, 3);
     close(none.fd);
     node_open(&b);
 
@@ -287,7 +287,7 @@ TEST(the_list_of_peers_can_change)
     struct node c;
     struct frame *f = frame_numbered(1, 2, 9);
 
-    node_init(&c, 2); /* where 2 moves to */
+    node_make(&c, 2); /* where 2 moves to */
     node_open(&b);
     node_open(&c);
     node_meet(&a, &b);
