@@ -11,7 +11,7 @@ struct import_counts {
     uint64_t lines;                       /* that are done */
 };
 
-/* 0; or an error with F set, whose text begins with the line or key. Keys that could not be deleted,
- * and directories whose TTL was refused, are named on standard error, and are no error. */
+/* 0; or an error with F set, whose text begins with the line or key. Keys that could not be
+ * deleted, and directories whose TTL was refused, are named on standard error, and are no error. */
 int import_send(struct client *c, struct import_plan *p, struct import_counts *counts,
                 struct fail *f) CP_MUST_CHECK;
