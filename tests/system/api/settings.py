@@ -79,7 +79,7 @@ def test_files_of_etcd_are_taken():
             f.write(ETCD_FILE)
         with Member("--config-file", path) as s:
             wait_for(lambda: "server.serving" in s.log(), "the end of the start")
-            assert "flag=max-wals reason=\"it stands in a section" in s.log(), s.log()
+            assert "flag=max-wals reason=\"it is in a section" in s.log(), s.log()
 
 
 def test_clients_are_served_at_http_urls():
