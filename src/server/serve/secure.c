@@ -84,8 +84,11 @@ static int open_side(struct tls **out, const struct options *o, const struct opt
     if (tls_new(out, &conf, e) == 0)
         return 0;
     if (e->code == -EACCES) {
-        char cure[64];
-        snprintf(cure, sizeof(cure), "; give the file to this user with chown %u", geteuid());
+        char cure[ERR_TEXT_BYTES];
+        snprintf(cure, sizeof(cure),
+                 "; add user %u to the file's group, and let that group read it. Use chown only if "
+                 "no other program reads the file",
+                 geteuid());
         err_add(e, cure);
     }
     /* The https URL is why these files are needed. */
