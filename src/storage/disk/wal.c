@@ -178,10 +178,9 @@ static void call_back(struct wal *w)
 }
 
 /* One slow sync does not make a slow disk: the process may have been paused. */
-static void note_sync(struct wal *w, uint64_t took_ns)
+static void note_speed(struct wal *w, uint64_t took_ns)
 {
     bool is_slow = took_ns > SLOW_SYNC_MS * (uint64_t)NS_PER_MS;
-    histogram_note(&w->figures.sync, took_ns);
     if (w->was_sync_slow)
         atomic_store(&w->slow_until_ms, is_slow ? clock_mono_ms() + SLOW_MEMORY_MS : 0);
     w->was_sync_slow = is_slow;
@@ -197,6 +196,7 @@ static int write_durably(struct wal *w)
     const struct diskio *io = w->conf.io;
     struct segment *s = &w->segment;
     size_t n = w->placed.bytes;
+    uint64_t write_ns = clock_mono_ns(&clock_system);
     int rv =
         disk_full_or_die(s->path, "write", segment_write(io, s, w->writing.ptr + w->written, n));
     uint64_t begin_ns = clock_mono_ns(&clock_system);
@@ -204,7 +204,9 @@ static int write_durably(struct wal *w)
         rv = disk_full_or_die(s->path, "sync", segment_sync(io, s));
     if (rv < 0)
         return rv;
-    note_sync(w, clock_mono_ns(&clock_system) - begin_ns);
+    uint64_t end_ns = clock_mono_ns(&clock_system);
+    histogram_note(&w->figures.sync, end_ns - begin_ns);
+    note_speed(w, end_ns - write_ns);
     metric_count(&w->figures.written_bytes, n);
     if (!s->temporary)
         return 0;

@@ -57,6 +57,25 @@ def fill(g, victim, writers, filler):
         w.more(20)
 
 
+def forward_until_behind(g):
+    """A follower without room forwards writes. It stops before one could commit without its seeing that."""
+    leader = g.leader()
+    victim = next(m for m in g.all if m is not leader)
+    filler, forwarded = full.Filler(os.path.dirname(victim.data)), 0
+    filler.take()
+    while "\ncopse_disk_full 1" not in victim.ask("GET", "/metrics").text:
+        leader.insist("/large", "x" * 20000)
+    while (response := victim.ask("PUT", "/v2/keys/large", "value=%d." % forwarded + "x" * 20000)).status == 200:
+        forwarded += 1
+    print("forwarded without room: %d, then %s" % (forwarded, response.json["cause"]))
+    assert victim.ask("GET", "/readyz").status == 503
+    filler.give()
+    victim.insist("/room", "again")
+    is_refused = response.json["cause"].startswith("etcdserver: the log has no room")
+    assert not (is_refused and victim.get("/large").startswith("%d." % forwarded)), "a refused write has taken effect"
+    return forwarded > 0 and is_refused
+
+
 def inside(top):
     with Cluster(3) as g:
         for i, m in enumerate(g.all):
@@ -67,11 +86,12 @@ def inside(top):
                 leader = wait_for(g.all[0].leader, "there is no leader")
                 victim = [m for m in g.all if (m.own_id() == leader) == leads][0]
                 fill(g, victim, writers, full.Filler(os.path.dirname(victim.data)))
+        assert any(forward_until_behind(g) for _ in range(2)), "it forwards too little or too much"  # an election may spoil one try
         known, refusals = {}, []
         for w in writers:
             known.update(w.known)
             refusals += w.refusals
-        assert refusals and all("no room" in r or "timed out" in r for r in refusals), set(refusals)
+        assert all("no room" in r or "timed out" in r for r in refusals), set(refusals)
         for m in g.all:
             def lost(m=m):
                 have = recovery.values(m)

@@ -13,6 +13,7 @@ from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 
 HANG_S = 10  # WAL_HANG_S
+SLOW_S = 1  # SLOW_SYNC_MS
 
 
 def launch_on_slow_disk(c, m, **variables):
@@ -64,6 +65,26 @@ def test_a_hung_disk_is_reported_until_it_moves():
             assert "\ncopse_healthy 0\n" in hung.ask("GET", "/metrics").text
         hung.wait_healthy()
         wait_for(lambda: shows("3 of 3 members up"), "the member stays failing")
+
+
+def test_slow_syncs_only_warn():
+    with Cluster(1) as c:
+        m, held = c.all[0], Path(c.top, "held")
+        launch_on_slow_disk(c, m)
+
+        def warns_after_a_slow_write():
+            with m.connect() as s:
+                with frozen_disk(c):
+                    held.unlink(missing_ok=True)
+                    s.sendall(b"PUT /v2/keys/k?value=1 HTTP/1.0\r\n\r\n")
+                    wait_for(held.exists, "nothing waits for the disk")
+                    time.sleep(SLOW_S + 0.1)
+                s.recv(1)
+            return "m1 has a slow disk" in m.ctl("status", status=None).stdout
+        wait_for(warns_after_a_slow_write, "status does not name the disk")
+        m.logs("wal.slow")
+        assert m.ask("GET", "/health").status == m.ask("GET", "/readyz").status == 200
+        wait_for(lambda: m.put("/k", "2") and "slow disk" not in m.ctl("status", status=None).stdout, "the warning stays")
 
 
 def test_a_stopped_process_is_no_hung_disk():

@@ -30,6 +30,7 @@ class Server(Mock):
         self.status, self.location = status, None
         self.head = [("X-Etcd-Cluster-Id", cluster)] + ([] if quorum else [("X-Copse-Quorum", "false")])
         self.urls, self.seen, self.has_seen_password = [], [], False
+        self.others = []  # the URLs of further members
         super().__init__(tls=certs and (certs + "/server.pem", certs + "/server-key.pem"))
 
     def answer(self, request):
@@ -38,7 +39,8 @@ class Server(Mock):
         if self.status:
             request.reply(self.status, "<p>Back soon</p>")
         elif self.seen[-1] == LISTING:
-            request.reply(200, json.dumps({"members": [{"id": "1", "name": "m", "clientURLs": self.urls}]}), *self.head)
+            members = [{"id": "1", "name": "m", "clientURLs": urls} for urls in (self.urls, *([url] for url in self.others))]
+            request.reply(200, json.dumps({"members": members}), *self.head)
         elif request.path == "/health":
             request.reply(200, '{"health":"true"}')
         elif self.location:
@@ -76,6 +78,27 @@ def test_an_advertised_address_that_has_answered_is_kept(top):
             for spelling in given.url, given.url + "/", given.url.removeprefix("http://"), given.url.upper():
                 ask(top, [spelling], name=name)
         assert given.seen == [LISTING, WRITE] * 8 and not other.seen, (given.seen, other.seen)
+
+
+def test_only_a_member_that_says_it_is_sound_keeps_all_commands(top):
+    with Server() as given, Server() as other:
+        given.urls, given.others = [given.url], [other.url, REFUSED]
+        for server in other, given:
+            gets(server, WRITE, lambda: ask(top, [given.url]))
+        given.head.append(("X-Copse-Quorum", "true"))
+        before = given.count()
+        for _ in range(TRIES):
+            ask(top, [given.url])
+        assert given.count() == before + TRIES
+
+
+def test_without_sync_a_write_leaves_a_sick_member(top):
+    with Server(quorum=False) as sick, Server() as sound:
+        def is_left():
+            sick.seen.clear()
+            ask(top, [sick.url, sound.url], "--no-sync set /k v")
+            return sick.seen == [LISTING]
+        wait_for(is_left, "the write goes to the first address that answers")
 
 
 def test_a_member_with_a_quorum_is_preferred(top):

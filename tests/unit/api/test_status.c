@@ -183,3 +183,23 @@ TEST(both_sides_of_a_mismatch_are_named)
         api_reply_fini(&r);
     }
 }
+
+TEST(a_late_member_blames_no_other)
+{
+    publish_other();
+    engine.other_status.is_late = true;
+    ck_assert(says("1 of 2 members up") && says("ab is more than 15 s behind"));
+    engine.condition = AILMENT_LATE;
+    ck_assert(says("more than 15 s behind") && !says("ab is more"));
+    engine.other_status = (struct member_status){.reach = MEMBER_UNREACHABLE, .standby = true};
+    ck_assert(says("ab has been unreachable") && !says("member remove"));
+}
+
+TEST(slow_syncs_are_no_reason_to_wait_for_an_election)
+{
+    publish_other();
+    engine.condition = AILMENT_SLOW_DISK;
+    ck_assert(says("2 of 2 members up") && says("has a slow disk"));
+    engine.leader = false;
+    ck_assert(says("Mend the slow disks") && !says("Wait for the election"));
+}
