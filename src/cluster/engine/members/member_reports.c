@@ -83,6 +83,8 @@ void member_reports_heard(struct member_reports *reports, const struct frame *fr
     pthread_mutex_lock(&reports->lock);
     struct known_peer *peer = find_or_add(reports, frame->from);
     hear(peer, reports->env->now_ms);
+    if (frame->type == FRAME_MESSAGE && frame->message->type == PEER_APPEND)
+        peer->commit_index = frame->message->append.commit;
     if (frame->type == FRAME_REPORT) {
         if (peer->lag == REPORT_UNKNOWN) /* its first: ours may have found no stream yet */
             reports->due_ms = 0;
@@ -144,10 +146,13 @@ void member_reports_send(struct member_reports *reports, const struct member_rep
 
 /* ---- progress ---- */
 
-/* The leader's report waits behind its entries on a slow link, so all members count. */
-static uint64_t newest_reported_index(const struct member_reports *reports)
+/* A member that cannot call the others gets no reports, but still heartbeats. On a slow link those
+ * wait behind the leader's entries, while the reports of other followers do not. */
+static uint64_t newest_reported_index(struct member_reports *reports)
 {
-    uint64_t index = 0;
+    const struct known_peer *leader =
+        member_reports_find(reports, consensus_leader(reports->env->consensus));
+    uint64_t index = leader != NULL ? leader->commit_index : 0;
     for (const struct known_peer *p = reports->peers; p < reports->peers + reports->n; p++)
         if (p->has_report && reports->env->now_ms < p->heard_ms + FORGET_MS &&
             !p->has_other_history && !(p->report.troubles & TROUBLE_OTHER_DATA))

@@ -21,6 +21,7 @@ struct known_peer {
     bool has_report;
     struct member_report report; /* stays while it is down: it has to catch up later */
     uint64_t lag;                /* when the report came */
+    uint64_t commit_index;       /* in its last append */
     bool has_told_founding;      /* on its last stream, it has sent founding_id: see founding.h */
     uint64_t founding_id;
     /* For lineage_guard.h, without the lock: */
