@@ -71,9 +71,9 @@ class Clients:
         self.add_curl("haproxy", site.haproxy())
         self.add_python_etcd()
         self.add_watch("watch", [*copse, "watch", "--forever", "/clock"], Background.text)
-        self.add_lease("lock", [*copse, "lock", "/lock", "--", "sleep", "1000"])
-        self.add_lease("register", [*copse, "register", "/register", "up"])
-        if not site.is_etcd:  # these commands need copse's own routes
+        if not site.is_etcd:  # these commands do not work with etcd
+            self.add_lease("lock", [*copse, "lock", "/lock", "--", "sleep", "1000"])
+            self.add_lease("register", [*copse, "register", "/register", "up"])
             file = site.top / "pulled"
             self.add_watch("pull", [*copse, "pull", "--watch", "/clock", file], lambda _: file.read_text() if file.exists() else "")
             self.add_status(copse, way.cause)
@@ -159,26 +159,25 @@ class Clients:
         reader, writer = (etcd.Client(addresses, allow_reconnect=True, read_timeout=GIVE_UP_S) for _ in range(2))
         self.add_reader_and_writer("python-etcd", lambda key: reader.read(key).value, lambda key, value: writer.write(key, value, append=True))
 
-    def start_at_sick_member(self, words, request):
+    def start_at_sick_member(self, words, request, has_begun):
         """A command that keeps running draws its member, so it is restarted until the REQUEST, a pattern, goes to the sick one."""
         while True:
             with contextlib.ExitStack() as stack:
                 command = stack.enter_context(Background([words[0], "--debug", *words[1:]]))
-                if self.site.sick.url in wait_for(lambda: re.search("curl .*(%s).*\n" % request, command.text()), "no " + request)[0]:
+                wait_for(lambda: has_begun(command), "%s does not begin" % words)
+                if self.site.sick.url in wait_for(lambda: re.findall("curl .*%s.*\n" % request, command.text()), "no " + request)[-1]:
                     self.site.push(stack.pop_all())
                     return command
 
     def add_watch(self, name, words, text_of):
         """text_of(PROCESS) returns what it has delivered."""
-        watch = self.start_at_sick_member(words, "clock")
-
-        def newest():
+        def newest(watch):
             return max(map(float, re.findall(r"^[\d.]+$", text_of(watch), re.M)), default=0)
-        wait_for(newest, name + " does not begin")
-        self.cells[name] = lambda: wait_for(lambda: newest() > self.fault_at + SETTLED_S, "a new value", CAUGHT_UP_S - self.age_s())
+        watch = self.start_at_sick_member(words, "clock", newest)
+        self.cells[name] = lambda: wait_for(lambda: newest(watch) > self.fault_at + SETTLED_S, "a new value", CAUGHT_UP_S - self.age_s())
 
     def add_lease(self, name, words):
-        holder = self.start_at_sick_member(words, "PUT")
+        holder = self.start_at_sick_member(words, "PUT", lambda _: self.committed("/" + name))
         created = wait_for(lambda: self.committed("/" + name), name + " makes no key")["createdIndex"]
 
         def check():
