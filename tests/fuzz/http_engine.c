@@ -55,6 +55,7 @@ static struct event *publish(struct http_engine *e, const struct store_result *r
     hub_publish(e->hub, &event, 1);
     store_publish(e->base.store);
     hub_show(e->hub);
+    hub_wake(e->hub);
     return event;
 }
 
@@ -211,9 +212,9 @@ bool engine_watch(struct engine *base, struct watch *w)
 
     if (taken) {
         look_at_history(e, w);
-        w->opened(w);
         if (w->code == V2_OK)
-            (void)hub_subscribe(e->hub, &w->subscription);
+            hub_subscribe(e->hub, &w->subscription);
+        w->opened(w);
     }
     end(e);
     return taken;

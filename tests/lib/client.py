@@ -63,12 +63,14 @@ class Client:
             return http.client.HTTPSConnection(*self.address, timeout=timeout, context=self.tls_context)
         return http.client.HTTPConnection(*self.address, timeout=timeout)
 
-    def connect(self, patience_s=PATIENCE_S, receive_bytes=None):
-        """A socket, for tests that write HTTP byte by byte."""
+    def connect(self, patience_s=PATIENCE_S, receive_bytes=None, segment_bytes=None):
+        """A socket, for tests that write HTTP byte by byte. Small segments keep the send buffer of the server small, too."""
         s = Connection()
         s.settimeout(patience_s)
         if receive_bytes:
             s.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_bytes)
+        if segment_bytes:
+            s.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, segment_bytes)
         s.connect(self.address)
         return s
 

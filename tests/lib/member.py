@@ -160,9 +160,10 @@ class Member(Client):
                 pass  # closed meanwhile
         return count
 
-    def resident_kib(self):
+    def resident_kib(self, field="VmRSS"):
+        """The FIELD VmHWM is the peak."""
         with open("/proc/%d/status" % self.process.pid, encoding="ascii") as f:
-            return next(int(line.split()[1]) for line in f if line.startswith("VmRSS"))
+            return next(int(line.split()[1]) for line in f if line.startswith(field))
 
 
 class Etcd(Member):

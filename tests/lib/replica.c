@@ -87,6 +87,6 @@ void replica_install(struct replica *r, struct span snapshot)
 {
     struct load_result loaded;
     load_with(load_new(), snapshot, &loaded);
-    state_machine_replace(&r->state, &loaded, NULL);
+    state_machine_replace(&r->state, &loaded, r->watch_ended);
     load_result_fini(&loaded);
 }

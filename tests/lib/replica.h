@@ -6,6 +6,7 @@
 struct replica {
     struct state_machine state;
     struct cluster_time time;
+    void (*watch_ended)(struct subscription *s); /* for replica_install, if there are watches */
 };
 
 /* Empty, at the newest feature level. */

@@ -72,7 +72,8 @@ class WatchCopy(threading.Thread):
             change(self.files, what)
         else:
             index = what["node"]["modifiedIndex"]
-            assert not self.in_state and index > self.index, ("an event comes again or too early", self.index, line)
+            assert index > self.index, ("an event comes again", self.index, line)
+            self.in_state = False  # events may come before the sync of a shared state, but no more of that state
             self.index, self.events[index] = index, what
             change(self.files, what)
 

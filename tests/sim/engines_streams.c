@@ -111,15 +111,15 @@ static struct copy *copy_of(struct watch *w)
     return CP_CONTAINER_OF(w, struct copy, stream.watch);
 }
 
-static void on_push(struct subscription *s, struct event *event)
+static void on_wake(struct subscription *s)
 {
     struct copy *c = CP_CONTAINER_OF(s, struct copy, stream.watch.subscription);
-    if (sim->inside->muted || !c->open)
+    if (sim->inside->muted)
         return;
+    (void)watch_stream_woken(&c->stream);
     /* Some fall back often, others seldom. */
-    if (c->stream.phase == WATCH_LIVE && c->stream.queue.n >= 4U << 2 * c->n)
+    if (c->stream.phase == WATCH_LIVE && s->readable - s->read >= 4U << 2 * c->n)
         watch_stream_fall_back(&c->stream);
-    watch_stream_event(&c->stream, event_ref(event));
 }
 
 static void on_opened(struct watch *w)
@@ -127,7 +127,7 @@ static void on_opened(struct watch *w)
     struct copy *c = copy_of(w);
     c->opened = true;
     c->held = w->code == V2_OK;
-    if (c->open && !sim->inside->muted)
+    if (!sim->inside->muted)
         watch_stream_opened(&c->stream);
 }
 
@@ -174,7 +174,7 @@ static void begin(struct copy *c, struct sim_member *m)
     c->stream = (struct watch_stream){0};
     watch_spec_add(&spec, SPAN("/k"), true);
     watch_stream_init(&c->stream, &spec, m->engine, &pins, READER);
-    c->stream.watch.subscription.push = on_push;
+    c->stream.watch.subscription.wake = on_wake;
     c->stream.watch.opened = on_opened;
     c->stream.watch.ended = on_ended;
     c->stream.watch.closed = on_closed;
@@ -211,7 +211,7 @@ static bool read_line(struct copy *c, struct sim_member *m)
             watch_stream_sync(s, m->read_index);
         }
     }
-    struct event *line = watch_queue_take(&s->queue);
+    struct event *line = watch_stream_take(s);
     bool ends = watch_line_is_end(line);
     for (struct span rest = event_json(line); rest.len > 0;) {
         struct span one = upto(rest, '\n');
@@ -246,9 +246,11 @@ void stream_turn(unsigned n)
 /* The engine is gone. */
 static void drop(struct copy *c)
 {
-    c->held = false;
     if (c->open)
         cut(c);
+    if (c->held)
+        subscription_release(&c->stream.watch.subscription);
+    c->held = false;
     watch_spec_fini(&c->stream.spec);
 }
 

@@ -1,6 +1,7 @@
 /* Watches: one key or all of them, long polls and streams, from the next event or from the one
  * behind the last that was seen, at any member. What was committed says what each must be told. */
 #include "engines.h"
+#include "subscriber.h"
 
 #include <stdio.h>
 
@@ -21,6 +22,7 @@ static void check_none(struct watch_client *c, uint64_t end)
 
 static void again(struct watch_client *c)
 {
+    subscription_release(&c->w.subscription);
     c->open = c->live = c->closing = c->ended = false;
     sim_push((struct item){.at = sim->now + (1 + sim_below(100)) * MS,
                            .what = HAPPEN_WATCH,
@@ -42,10 +44,15 @@ static void hear(struct watch_client *c, const struct event *event)
     sim->total.watched++;
 }
 
-static void on_push(struct subscription *s, struct event *event)
+static void on_event(struct subscription *s, struct event *event)
 {
     if (!sim->inside->muted)
         hear(CP_CONTAINER_OF(s, struct watch_client, w.subscription), event);
+}
+
+static void on_wake(struct subscription *s)
+{
+    subscriber_read_news(s, on_event);
 }
 
 /* What the full blocks of the history at M have for C. False: a long poll that is answered. */
@@ -108,6 +115,7 @@ static void on_opened(struct watch *w)
         on_ended(w);
         return;
     }
+    subscriber_read_recent(&w->subscription, on_event);
     c->live = true;
 }
 
@@ -123,7 +131,7 @@ static void open_watch(struct watch_client *c, struct sim_member *m)
                           .subscription = {.watchers = &c->watcher,
                                            .n_watchers = 1,
                                            .stream = sim_chance(500),
-                                           .push = on_push},
+                                           .wake = on_wake},
                           .opened = on_opened,
                           .ended = on_ended,
                           .closed = on_closed};

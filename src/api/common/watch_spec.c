@@ -1,6 +1,7 @@
 #include "api/common/watch_spec.h"
 
 #include "base/mem.h"
+#include "data/watch/registry.h"
 
 void watch_spec_add(struct watch_spec *w, struct span key, bool recursive)
 {
@@ -15,6 +16,16 @@ void watch_spec_add(struct watch_spec *w, struct span key, bool recursive)
         .path = span_make(mem_dup(key.ptr, key.len), key.len), .recursive = recursive};
     w->rights[w->n_watchers] = (struct right){0};
     w->n_watchers = n;
+}
+
+size_t watch_spec_bytes(const struct watch_spec *w)
+{
+    size_t bytes = w->n_watchers * (sizeof(*w->watchers) + sizeof(*w->rights));
+    for (unsigned i = 0; i < w->n_watchers; i++) {
+        struct span path = w->watchers[i].path;
+        bytes += path.len + w->rights[i].text.cap + registry_bytes(path);
+    }
+    return bytes;
 }
 
 void watch_spec_fini(struct watch_spec *w)

@@ -14,6 +14,7 @@ struct watch_spec {
     uint32_t timeout_s;
     uint64_t after;      /* the client has all events up to it; WATCH_FROM_NOW: it wants none */
     uint64_t state_from; /* the state is of this index or a later one */
+    uint64_t sync_from;  /* the same for the first sync line after a state */
     uint64_t refusal_index; /* see api_refusal_index */
     /* It stays open without a leader. If it must end without an event, it is broken off, because
      * its client would take a complete response for a change. */
@@ -29,4 +30,6 @@ struct watch_spec {
 
 /* KEY may be empty or end with a slash. The right of the new watcher is for api_admit_watch. */
 void watch_spec_add(struct watch_spec *w, struct span key, bool recursive);
+/* The memory that its paths take while it is open. */
+size_t watch_spec_bytes(const struct watch_spec *w);
 void watch_spec_fini(struct watch_spec *w);

@@ -152,6 +152,7 @@ static void finish(const struct watch_request *w, const struct api_call *call,
     spec->refusal_index = api_refusal_index(call);
     /* An index that nobody has belongs to data that was lost. */
     spec->state = w->since == 0 || (w->since != WATCH_FROM_NOW && w->since > index);
+    spec->sync_from = index;
     if (w->quorum || w->has_min_index || call->api->quorum_reads)
         spec->state_from = index;
     for (unsigned i = 0; i < spec->n_watchers; i++)

@@ -6,18 +6,23 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+static void frame_head(struct buf *text, uint64_t index, bool has_id)
+{
+    if (has_id) {
+        buf_lit(text, "id: ");
+        buf_u64(text, index);
+        buf_char(text, '\n');
+    }
+    buf_lit(text, "data: ");
+}
+
 /* JSON ends with a newline. */
 static struct event *frame(enum v2_action action, uint64_t index, bool has_id, struct span json)
 {
     struct buf text = {0};
 
     buf_reserve(&text, json.len + 40);
-    if (has_id) {
-        buf_lit(&text, "id: ");
-        buf_u64(&text, index);
-        buf_char(&text, '\n');
-    }
-    buf_lit(&text, "data: ");
+    frame_head(&text, index, has_id);
     buf_span(&text, json);
     buf_char(&text, '\n');
 
@@ -71,11 +76,13 @@ struct event *watch_line_error(enum v2_code code, const char *cause, bool framed
     return line;
 }
 
-struct event *watch_line_event(struct event *e, bool framed)
+void watch_line_frame_head(struct buf *text, const struct event *e)
 {
-    if (!framed)
-        return e;
+    frame_head(text, e->index, true);
+}
 
+struct event *watch_line_framed(struct event *e)
+{
     struct event *line = frame(e->action, e->index, true, event_json(e));
 
     event_unref(e);

@@ -15,8 +15,10 @@ struct event *watch_line_trial(uint64_t index, bool framed);
 struct event *watch_line_error(enum v2_code code, const char *cause, bool framed);
 /* Lines that are ready as they are. */
 struct event *watch_line_text(struct span text);
-/* Takes E. */
-struct event *watch_line_event(struct event *e, bool framed);
+/* E as a server-sent event. Takes E. */
+struct event *watch_line_framed(struct event *e);
+/* To send that without a copy: appends what comes before the JSON of E. A newline ends the frame. */
+void watch_line_frame_head(struct buf *text, const struct event *e);
 /* The end of the body. */
 struct event *watch_line_end(void);
 

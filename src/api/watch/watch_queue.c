@@ -9,9 +9,10 @@ void watch_queue_init(struct watch_queue *q)
     q->ring = q->small;
 }
 
-void watch_queue_fini(struct watch_queue *q)
+void watch_queue_clear(struct watch_queue *q)
 {
-    watch_queue_drop(q, 0);
+    while (q->n > 0)
+        event_unref(watch_queue_at(q, --q->n));
     if (q->ring != q->small)
         mem_free(q->ring);
     watch_queue_init(q);
@@ -43,12 +44,7 @@ struct event *watch_queue_take(struct watch_queue *q)
 
     CP_ASSERT(q->n > 0);
     q->first = (q->first + 1) & (q->cap - 1);
-    q->n--;
+    if (--q->n == 0 && q->ring != q->small)
+        watch_queue_clear(q);
     return line;
-}
-
-void watch_queue_drop(struct watch_queue *q, unsigned keep)
-{
-    while (q->n > keep)
-        event_unref(watch_queue_at(q, --q->n));
 }

@@ -9,13 +9,12 @@ struct watch_queue {
 };
 
 void watch_queue_init(struct watch_queue *q);
-void watch_queue_fini(struct watch_queue *q);
+/* Drops all lines. An empty queue has nothing to free. */
+void watch_queue_clear(struct watch_queue *q);
 /* Takes LINE. */
 void watch_queue_add(struct watch_queue *q, struct event *line);
 /* Gives the first line. */
 struct event *watch_queue_take(struct watch_queue *q);
-/* Drops all lines but the first KEEP. */
-void watch_queue_drop(struct watch_queue *q, unsigned keep);
 
 /* The I-th line, borrowed. */
 static inline struct event *watch_queue_at(const struct watch_queue *q, unsigned i)

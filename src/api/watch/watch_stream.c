@@ -2,9 +2,11 @@
 
 #include "api/watch/watch_lines.h"
 #include "api/watch/watch_state.h"
+#include "base/num.h"
 #include "data/store/read.h"
 
-#define PIECE_BYTES  65536 /* of the state, in one line */
+#define SMALL_BYTES  65536 /* a state that is made at once; past events that are queued at once */
+#define PIECE_BYTES  12288 /* of a larger state: so much fits into the buffer of a connection */
 #define STEPS_A_PASS 8     /* blocks looked at, or pieces made, before others have their turn */
 
 void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct engine *engine,
@@ -18,6 +20,7 @@ void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct e
     s->slot = (uint16_t)slot;
     watch_queue_init(&s->queue);
     s->at = s->spec.after;
+    s->late_sync = LATE_SYNC_NONE;
     s->phase = s->spec.state ? WATCH_RESET : WATCH_CATCH_UP;
     s->reset = s->spec.state && s->at > 0 ? RESET_UNKNOWN : RESET_NONE;
     s->watch.subscription = (struct subscription){.watchers = s->spec.watchers,
@@ -25,6 +28,14 @@ void watch_stream_init(struct watch_stream *s, struct watch_spec *spec, struct e
                                                   .stream = s->spec.stream,
                                                   .any_removal = s->spec.follows,
                                                   .outlasts_outage = s->spec.outlasts_outage};
+}
+
+/* For all changes that may end LIVE. */
+static void set_phase(struct watch_stream *s, enum watch_phase phase)
+{
+    if (s->phase == WATCH_LIVE)
+        subscription_release(&s->watch.subscription);
+    s->phase = phase;
 }
 
 static void free_state(struct watch_stream *s)
@@ -39,9 +50,9 @@ static void free_state(struct watch_stream *s)
 void watch_stream_stop(struct watch_stream *s)
 {
     free_state(s);
-    watch_queue_fini(&s->queue);
+    watch_queue_clear(&s->queue);
     memory_release(&s->memory);
-    s->phase = WATCH_ENDED;
+    set_phase(s, WATCH_ENDED);
 }
 
 void watch_stream_fini(struct watch_stream *s)
@@ -56,7 +67,7 @@ static void end(struct watch_stream *s)
 {
     free_state(s);
     watch_queue_add(&s->queue, watch_line_end());
-    s->phase = WATCH_ENDED;
+    set_phase(s, WATCH_ENDED);
 }
 
 /* For an end that the client has not asked for. */
@@ -67,7 +78,7 @@ static void break_off(struct watch_stream *s)
         return;
     }
     s->broken = true;
-    s->phase = WATCH_ENDED;
+    set_phase(s, WATCH_ENDED);
 }
 
 void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *cause)
@@ -83,6 +94,8 @@ void watch_stream_end(struct watch_stream *s, uint64_t index)
 {
     if (s->phase == WATCH_ENDED)
         return;
+    if (s->has_end) /* it has heard nothing of later changes */
+        index = s->at;
     if (s->phase == WATCH_LIVE && s->spec.follows && s->synced < (index > s->at ? index : s->at))
         watch_stream_sync(s, index);
     end(s);
@@ -103,7 +116,7 @@ void watch_stream_revoke(struct watch_stream *s)
     if (s->phase == WATCH_ENDED &&
         (s->queue.n == 0 || watch_line_is_end(watch_queue_at(&s->queue, 0))))
         return; /* nothing else waits */
-    watch_queue_drop(&s->queue, 0);
+    watch_queue_clear(&s->queue);
     watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
 }
 
@@ -138,6 +151,8 @@ static void lose(struct watch_stream *s, uint64_t oldest)
     s->broken = !s->spec.follows;
     if (s->spec.follows)
         s->reset = s->fell_back != RESET_NONE ? s->fell_back : RESET_OLD;
+    if (s->late_sync == LATE_SYNC_OWED) /* so that the next state certainly ends with its sync */
+        s->spec.state_from = s->spec.sync_from;
     s->phase = s->spec.follows ? WATCH_RESET : WATCH_ENDED;
 }
 
@@ -160,8 +175,10 @@ static void read_state(struct watch_stream *s, const struct version *v)
 static void end_state(struct watch_stream *s, uint64_t index)
 {
     free_state(s);
-    watch_queue_add(&s->queue, watch_line_sync(index, s->spec.framed));
-    s->at = s->synced = index;
+    s->at = index;
+    s->late_sync = index < s->spec.sync_from ? LATE_SYNC_OWED : LATE_SYNC_NONE;
+    if (s->late_sync == LATE_SYNC_NONE)
+        watch_stream_sync(s, index);
     s->phase = WATCH_CATCH_UP;
 }
 
@@ -203,7 +220,7 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
 
     read_state(s, v);
 
-    bool large = watch_state_more(s->state, &text, PIECE_BYTES);
+    bool large = watch_state_more(s->state, &text, SMALL_BYTES);
 
     store_unpin(store, s->slot);
     free_state(s);
@@ -242,17 +259,29 @@ static void add_piece(struct watch_stream *s)
 
 /* ---- events ---- */
 
+static void add_late_sync(struct watch_stream *s)
+{
+    s->late_sync = LATE_SYNC_QUEUED;
+    s->synced = s->spec.sync_from;
+    watch_queue_add(&s->queue, watch_line_sync(s->synced, s->spec.framed));
+}
+
+/* Takes EVENT. */
 static void add_event(struct watch_stream *s, struct event *event)
 {
-    if (s->spec.framed && !hold_line(s, event->json_len)) {
-        event_unref(event);
-        return;
-    }
     s->at = event->index;
     s->synced = 0;
-    watch_queue_add(&s->queue, watch_line_event(event, s->spec.framed));
+    watch_queue_add(&s->queue, event);
     if (!s->spec.stream)
-        s->phase = WATCH_ENDED;
+        set_phase(s, WATCH_ENDED);
+}
+
+/* Shares EVENT. */
+static void add_past_event(struct watch_stream *s, struct event *event)
+{
+    if (s->late_sync == LATE_SYNC_OWED && event->index > s->spec.sync_from)
+        add_late_sync(s);
+    add_event(s, event_ref(event));
 }
 
 /* The next block of the past. False: there is none, or s->at is lost. */
@@ -270,10 +299,10 @@ static bool read_block(struct watch_stream *s)
     unsigned i = event_block_behind(b, s->at);
 
     /* A client that stops reading must not keep a block of large events. */
-    for (size_t bytes = 0; i < b->n && s->phase != WATCH_ENDED && bytes < PIECE_BYTES; i++) {
+    for (size_t bytes = 0; i < b->n && s->phase != WATCH_ENDED && bytes < SMALL_BYTES; i++) {
         if (hub_matches(&s->watch.subscription, b->events[i])) {
             bytes += b->events[i]->json_len;
-            add_event(s, event_ref(b->events[i]));
+            add_past_event(s, b->events[i]);
         }
     }
     if (s->phase != WATCH_ENDED && i == b->n)
@@ -295,8 +324,10 @@ enum watch_need watch_stream_next(struct watch_stream *s, uint64_t now_s)
             add_piece(s);
             break;
         case WATCH_CATCH_UP:
-            if (s->at != WATCH_FROM_NOW && (read_block(s) || s->phase != WATCH_CATCH_UP))
+            if (s->at != WATCH_FROM_NOW && (read_block(s) || s->phase == WATCH_ENDED))
                 break;
+            if (s->phase == WATCH_RESET) /* the caller decides when there is room for the state */
+                return WATCH_HAS_WORK;
             s->phase = WATCH_ASKED;
             return WATCH_ASKS;
         case WATCH_ASKED:
@@ -314,52 +345,66 @@ void watch_stream_not_asked(struct watch_stream *s)
     s->phase = WATCH_CATCH_UP;
 }
 
-void watch_stream_opened(struct watch_stream *s)
+/* Queues the events up to the turn in which the engine took S. */
+static void go_live(struct watch_stream *s)
+{
+    struct watch *w = &s->watch;
+
+    /* Blocks that became full since the stream has read the last one. */
+    while (s->phase == WATCH_ASKED && s->at < w->past) {
+        if (s->queue.n >= EVENT_BLOCK)
+            s->phase = WATCH_CATCH_UP; /* the client has to take these first */
+        else if (!read_block(s))
+            break;
+    }
+
+    struct event_block *recent = w->subscription.recent;
+
+    for (unsigned i = 0; recent != NULL && i < recent->n && s->phase == WATCH_ASKED; i++)
+        add_past_event(s, recent->events[i]);
+    if (s->phase != WATCH_ASKED)
+        return;
+    event_block_unref(recent);
+    w->subscription.recent = NULL;
+    if (s->late_sync == LATE_SYNC_OWED)
+        add_late_sync(s);
+    s->at = s->at == WATCH_FROM_NOW ? w->etcd_index : num_max(s->at, w->etcd_index);
+    s->phase = WATCH_LIVE;
+    s->fell_back = RESET_NONE;
+    s->has_trial = s->has_end = false; /* the engine announces a trial again */
+}
+
+static void take_answer(struct watch_stream *s)
 {
     const struct watch *w = &s->watch;
 
-    if (s->phase != WATCH_ASKED)
-        return;
     if (s->head.etcd_index == 0) {
         s->head.etcd_index = w->etcd_index;
         s->head.raft_index = w->raft_index;
         s->head.raft_term = w->raft_term;
     }
-    if (w->code == V2_RAFT_INTERNAL) {
+    if (w->code == V2_RAFT_INTERNAL)
         watch_stream_fail(s, w->code, "etcdserver: no leader");
-        return;
-    }
-    if (w->code != V2_OK) {
+    else if (w->code != V2_OK)
         lose(s, w->oldest);
-        return;
-    }
-    s->phase = WATCH_LIVE;
-    s->fell_back = RESET_NONE;
-    if (s->at == WATCH_FROM_NOW)
-        s->at = w->etcd_index;
-    /* Blocks that became full since the stream has read the last one. */
-    while (s->phase == WATCH_LIVE && s->at < w->past && read_block(s))
-        continue;
+    else
+        go_live(s);
 }
 
-void watch_stream_event(struct watch_stream *s, struct event *event)
+void watch_stream_opened(struct watch_stream *s)
 {
-    if (s->phase == WATCH_LIVE && event->action != V2_GET) {
-        add_event(s, event);
-        return;
-    }
-    /* A trial that is dropped here is announced again when the stream is live again. */
-    if (s->phase == WATCH_LIVE)
-        watch_queue_add(&s->queue, watch_line_trial(s->at, s->spec.framed));
-    event_unref(event);
-}
-
-void watch_stream_ended(struct watch_stream *s)
-{
+    if (s->phase == WATCH_ASKED)
+        take_answer(s);
     if (s->phase != WATCH_LIVE)
-        return;
+        subscription_release(&s->watch.subscription);
+}
+
+/* ---- live ---- */
+
+static void take_end(struct watch_stream *s)
+{
     if (s->watch.why_ended == V2_EVENT_INDEX_CLEARED && s->spec.follows) {
-        s->phase = WATCH_CATCH_UP; /* which finds out */
+        set_phase(s, WATCH_CATCH_UP); /* which finds out */
         s->fell_back = RESET_SNAPSHOT;
     } else if (s->spec.follows) {
         watch_stream_fail(s, V2_RAFT_INTERNAL, "etcdserver: no leader");
@@ -368,24 +413,80 @@ void watch_stream_ended(struct watch_stream *s)
     }
 }
 
+/* Queues what comes next, if S is live and has no line. */
+static inline void refill(struct watch_stream *s)
+{
+    struct subscription *subscription = &s->watch.subscription;
+
+    if (s->phase != WATCH_LIVE || s->queue.n > 0)
+        return;
+    while (subscription_has_unread(subscription)) {
+        struct event *event = subscription_read(subscription);
+
+        if (event == NULL) {
+            s->at = num_max(s->at, subscription->read - 1);
+            watch_stream_fall_back(s);
+            return;
+        }
+        if (event->index > s->at) {
+            add_event(s, event);
+            return;
+        }
+        event_unref(event); /* it waits for a later index */
+    }
+    if (s->has_trial) {
+        s->has_trial = false;
+        watch_queue_add(&s->queue, watch_line_trial(s->at, s->spec.framed));
+    } else if (s->has_end) {
+        take_end(s);
+    }
+}
+
+unsigned watch_stream_woken(struct watch_stream *s)
+{
+    unsigned news = subscription_take_news(&s->watch.subscription);
+
+    if (news & NEWS_TRIAL)
+        s->has_trial = true;
+    refill(s);
+    return news;
+}
+
+void watch_stream_ended(struct watch_stream *s)
+{
+    s->has_end = true;
+    refill(s);
+}
+
 /* ---- the client ---- */
+
+struct event *watch_stream_take(struct watch_stream *s)
+{
+    struct event *line = watch_queue_take(&s->queue);
+
+    refill(s);
+    return line;
+}
 
 void watch_stream_fall_back(struct watch_stream *s)
 {
-    CP_ASSERT(s->phase == WATCH_LIVE && s->spec.stream);
+    CP_ASSERT(s->phase == WATCH_LIVE);
     if (s->queue.n > 0) {
         const struct event *first = watch_queue_at(&s->queue, 0);
 
         /* A sync line may have the index of the event before it, which was sent. */
         s->at = first->action == V2_GET ? first->index : first->index - 1;
     }
-    watch_queue_drop(&s->queue, 0);
-    s->phase = WATCH_CATCH_UP;
+    watch_queue_clear(&s->queue);
+    if (s->late_sync == LATE_SYNC_QUEUED && s->at <= s->spec.sync_from)
+        s->late_sync = LATE_SYNC_OWED; /* it may have been in the queue */
+    set_phase(s, WATCH_CATCH_UP);
     s->fell_back = RESET_SLOW;
 }
 
 void watch_stream_sync(struct watch_stream *s, uint64_t index)
 {
+    CP_ASSERT(!watch_stream_has_unread(s));
     s->synced = s->at = index > s->at ? index : s->at;
     watch_queue_add(&s->queue, watch_line_sync(s->at, s->spec.framed));
 }

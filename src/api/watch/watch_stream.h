@@ -1,23 +1,23 @@
 /* watch_stream: what a watch tells its client, in order, whatever carries it there.
  *
  *     RESET ─► STATE ─► CATCH_UP ─► ASKED ─► LIVE ─► ENDED
- *       ▲      pieces    blocks of   of the   events that
- *       │      of a      the         engine   the engine
- *       │      pinned    history              pushes
+ *       ▲      pieces    blocks of   of the   events of
+ *       │      of a      the         engine   its feeds
+ *       │      pinned    history                │
  *       │      version     │ ▲                  │
  *       └── events lost ◄──┘ └── slow client ◄──┘
  *
  * A watch on /v2/keys has no RESET and STATE; it begins with CATCH_UP (waitIndex) or with ASKED.
  *
  * All of it runs on the worker's thread. It makes the next lines only when the client has taken
- * those before, so in RESET, STATE and CATCH_UP the client sets the pace. In LIVE the engine does:
- * a queue that a client does not take is dropped, and CATCH_UP goes on behind the last event that
- * was sent.
+ * those before. In LIVE, one event is queued, and the others wait in the feeds that all watchers
+ * share (data/watch/subscription.h). So an empty queue means that the client has all events. A
+ * client that is too slow loses what waits, and CATCH_UP goes on after the last event that it got.
  *
- * Other threads share two things. Full blocks of the history never change. `watch` belongs to the
- * engine from engine_watch until closed(), or until a long poll has its event, and what it reports
- * comes by mail. When the engine takes the stream, it says in the same turn up to which index the
- * full blocks reach, and pushes all events behind that: none is lost and none comes twice. */
+ * Full blocks of the history never change. `watch` belongs to the engine from engine_watch until
+ * closed(), or until a long poll has its event, and what it reports comes by mail. When the engine
+ * takes the stream, it says in the same turn up to which index the full blocks reach, and hands
+ * over all later events: none is lost and none comes twice. */
 #pragma once
 
 #include "api/api.h"
@@ -55,10 +55,15 @@ struct watch_stream {
     uint16_t slot; /* at the store: the worker's */
 
     bool broken; /* ENDED, and the client must see that the response is incomplete */
+    bool has_trial; /* LIVE: a trial line follows the unread events */
+    bool has_end;   /* LIVE: the engine's end follows them */
+    /* A shared state can be older than the request. Its sync line then waits for the events up to
+     * spec.sync_from, so that the client finds its own writes in the copy. */
+    enum { LATE_SYNC_NONE, LATE_SYNC_OWED, LATE_SYNC_QUEUED } late_sync;
     enum watch_phase phase;
     uint64_t at;     /* all events up to it were queued */
     uint64_t synced; /* the client was told so up to this index, and of no event since */
-    struct watch_queue queue;
+    struct watch_queue queue; /* its events are shared, and so not framed */
     /* For large lines that are its own, until the queue is empty. The owner may set the budget. */
     struct memory_hold memory;
     struct watch_state *state; /* STATE, with its version */
@@ -77,6 +82,8 @@ void watch_stream_fini(struct watch_stream *s);
 
 /* With an empty queue. NOW_S: monotonic. */
 enum watch_need watch_stream_next(struct watch_stream *s, uint64_t now_s);
+/* Returns the first line of the queue, and queues the next event. That may end LIVE. */
+struct event *watch_stream_take(struct watch_stream *s);
 /* The client has taken a line. */
 static inline void watch_stream_sent(struct watch_stream *s)
 {
@@ -86,16 +93,21 @@ static inline void watch_stream_sent(struct watch_stream *s)
 /* The engine could not be asked: back to CATCH_UP. */
 void watch_stream_not_asked(struct watch_stream *s);
 
-/* What the engine reported. */
+/* What the engine reported. Call the first two also after watch_stream_stop. */
 void watch_stream_opened(struct watch_stream *s);
-void watch_stream_event(struct watch_stream *s, struct event *event); /* takes EVENT */
+unsigned watch_stream_woken(struct watch_stream *s); /* returns enum subscription_news */
 void watch_stream_ended(struct watch_stream *s);
 
 /* LIVE: drops what the client does not take. */
 void watch_stream_fall_back(struct watch_stream *s);
-/* LIVE: all events up to INDEX were queued. */
+/* Do events wait besides those in the queue? */
+static inline bool watch_stream_has_unread(const struct watch_stream *s)
+{
+    return s->phase == WATCH_LIVE && subscription_has_unread(&s->watch.subscription);
+}
+/* With nothing unread: all events up to INDEX were queued. */
 void watch_stream_sync(struct watch_stream *s, uint64_t index);
-/* Queues the end, behind a sync line where that can be. */
+/* With nothing unread: queues the end, behind a sync line where that can be. */
 void watch_stream_end(struct watch_stream *s, uint64_t index);
 /* The same when the server stops, but one that outlasts outages is broken off. */
 void watch_stream_interrupt(struct watch_stream *s, uint64_t index);

@@ -37,8 +37,9 @@
 #define LIMIT_HEAD_ROOM 1024
 /* Pairs of query and form together; more are 210. */
 #define LIMIT_PARAMS 4096
-/* Undelivered live events a watcher may have; one more closes it. */
-#define LIMIT_WATCHER_EVENTS 100
+/* Writes that a watcher may miss while it reads nothing. It then continues from the history. Those
+ * that are committed together count as one. */
+#define LIMIT_WATCHER_WRITES 100
 /* Seconds without a line after which /v2/watch says up to which index its client knows everything.
  */
 #define LIMIT_WATCH_SILENT_S 15

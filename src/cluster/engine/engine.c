@@ -232,6 +232,7 @@ static void reclaim(struct engine *e)
 
 static void serve_watches(struct engine *e)
 {
+    hub_wake(e->state.hub);
     if (e->watches.first == NULL)
         return;
     struct watch_begin now = {.etcd_index = store_index(e->state.store),

@@ -26,7 +26,7 @@ bool engine_propose(struct engine *e, struct proposal **p)
 bool engine_watch(struct engine *e, struct watch *w)
 {
     CP_ASSERT(w->opened != NULL && w->ended != NULL && w->closed != NULL &&
-              w->subscription.push != NULL);
+              w->subscription.wake != NULL);
     w->mail.kind = MAIL_WATCH;
     return mailbox_leave(&e->box, &w->mail);
 }

@@ -3,19 +3,31 @@
 #include "base/buf.h"
 #include "base/check.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "data/store/path.h"
 #include "data/watch/history.h"
 #include "data/watch/registry.h"
 
+#define HORIZONS_A_WINDOW 8 /* so often all streams check whether they are too slow */
+
 struct hub {
     struct history history;
     struct registry registry;
+    struct list subscriptions; /* subscription.place */
+    struct list due;           /* feed.due */
     size_t watchers;
     size_t any_removal; /* watchers of subscriptions that want it */
     uint64_t batch;     /* number of the running publish; see hub_path.batch */
     hub_existed *existed;
     void *ctx;
     struct buf path; /* scratch of tell_below */
+
+    size_t window_bytes;
+    uint64_t position;      /* bytes that were appended before the running publish */
+    uint64_t turn_position; /* the same at the last hub_wake */
+    uint64_t horizon;       /* the window's start, as the streams know it */
+    size_t slot_bytes;      /* of the running publish */
+    bool overflows;         /* this turn has filled the window */
 };
 
 struct hub *hub_new(size_t events, size_t bytes, hub_existed *existed, void *ctx)
@@ -23,93 +35,23 @@ struct hub *hub_new(size_t events, size_t bytes, hub_existed *existed, void *ctx
     struct hub *h = mem_zalloc(sizeof *h);
     history_init(&h->history, events, bytes);
     registry_init(&h->registry);
+    list_init(&h->subscriptions);
+    list_init(&h->due);
+    h->window_bytes = SIZE_MAX;
     h->existed = existed;
     h->ctx = ctx;
     return h;
 }
 
-static void drop(struct hub *h, struct watcher *w)
-{
-    list_del(&w->place);
-    w->subscription->registered = false;
-    h->watchers--;
-    h->any_removal -= w->subscription->any_removal;
-}
-
-static void drop_all(struct hub *h, struct list *watchers)
-{
-    while (!list_empty(watchers))
-        drop(h, CP_CONTAINER_OF(watchers->next, struct watcher, place));
-}
-
 void hub_free(struct hub *h)
 {
-    struct hub_path *p = h->registry.root;
-    while (p != NULL) {
-        if (!list_empty(&p->children)) {
-            p = CP_CONTAINER_OF(p->children.next, struct hub_path, place);
-            continue;
-        }
-        drop_all(h, &p->exact);
-        drop_all(h, &p->deep);
-        p = registry_trim(&h->registry, p);
-    }
+    while (!list_empty(&h->subscriptions))
+        hub_cancel(h, CP_CONTAINER_OF(h->subscriptions.next, struct subscription, place));
     CP_ASSERT(h->watchers == 0);
     registry_fini(&h->registry);
     history_fini(&h->history);
     buf_fini(&h->path);
     mem_free(h);
-}
-
-/* The place behind P, each before those below it; NULL: P is the last. */
-static struct hub_path *next_path(struct hub_path *p)
-{
-    if (!list_empty(&p->children))
-        return CP_CONTAINER_OF(p->children.next, struct hub_path, place);
-    while (p->parent != NULL && p->place.next == &p->parent->children)
-        p = p->parent;
-    return p->parent != NULL ? CP_CONTAINER_OF(p->place.next, struct hub_path, place) : NULL;
-}
-
-static size_t gather(const struct list *watchers, uint64_t index, struct subscription **out)
-{
-    size_t n = 0;
-    LIST_FOREACH (pos, watchers) {
-        struct subscription *s = CP_CONTAINER_OF(pos, struct watcher, place)->subscription;
-        if (s->after + 1 < index)
-            out[n++] = s;
-    }
-    return n;
-}
-
-static void end_some(struct hub *h, uint64_t index, bool for_outage,
-                     void (*ended)(struct subscription *s))
-{
-    struct subscription **all = mem_alloc((h->watchers + 1) * sizeof(struct subscription *));
-    size_t n = 0;
-    for (struct hub_path *p = h->registry.root; p != NULL; p = next_path(p)) {
-        n += gather(&p->exact, index, all + n);
-        n += gather(&p->deep, index, all + n);
-    }
-    for (size_t i = 0; i < n; i++) {
-        if (!all[i]->registered) /* it has several watchers */
-            continue;
-        if (for_outage && all[i]->outlasts_outage)
-            continue;
-        hub_cancel(h, all[i]);
-        ended(all[i]);
-    }
-    mem_free(all);
-}
-
-void hub_end(struct hub *h, uint64_t index, void (*ended)(struct subscription *s))
-{
-    end_some(h, index, false, ended);
-}
-
-void hub_end_for_outage(struct hub *h, void (*ended)(struct subscription *s))
-{
-    end_some(h, UINT64_MAX, true, ended);
 }
 
 size_t hub_watchers(const struct hub *h)
@@ -157,28 +99,35 @@ bool hub_matches(const struct subscription *s, const struct event *e)
 
 /* ---- live events */
 
-/* Whom an event at or below their path reaches. */
-enum reach { REACH_ALL, REACH_HIDDEN, REACH_ANY_REMOVAL };
+/* Which feeds of a path an event reaches. */
+enum reach { REACH_ALL, REACH_RECURSIVE, REACH_HIDDEN, REACH_ANY_REMOVAL };
 
-static bool reaches(enum reach reach, const struct watcher *w)
+static bool reaches(enum reach reach, const struct feed *f)
 {
-    if (w->for_trials)
+    if (f->for_trials)
         return false;
-    return reach == REACH_ALL || (reach == REACH_HIDDEN && w->hidden) ||
-           (reach == REACH_ANY_REMOVAL && w->subscription->any_removal);
+    return reach == REACH_ALL || (reach == REACH_RECURSIVE && f->recursive) ||
+           (reach == REACH_HIDDEN && f->recursive && f->hidden) ||
+           (reach == REACH_ANY_REMOVAL && f->any_removal);
 }
 
-static void tell(struct hub *h, struct list *watchers, struct event *e, enum reach reach)
+static void make_due(struct hub *h, struct feed *f)
 {
-    LIST_FOREACH_SAFE (pos, next, watchers) {
-        struct watcher *w = CP_CONTAINER_OF(pos, struct watcher, place);
-        struct subscription *s = w->subscription;
-        if (e->index <= s->after || !reaches(reach, w)) /* or another watcher of it was told */
+    if (list_empty(&f->due))
+        list_add_tail(&h->due, &f->due);
+}
+
+static void tell(struct hub *h, const struct hub_path *p, struct event *e, enum reach reach)
+{
+    LIST_FOREACH (pos, &p->feeds) {
+        struct feed *f = CP_CONTAINER_OF(pos, struct feed, place);
+        if (f->has_gap || !reaches(reach, f))
             continue;
-        if (!s->stream)
-            drop(h, w);
-        s->after = e->index;
-        s->push(s, e);
+        f->has_gap = h->overflows;
+        f->last = e->index;
+        feed_append(&f->tail, e->index, f->has_gap ? NULL : e, h->position);
+        h->slot_bytes += sizeof(struct feed_slot);
+        make_due(h, f);
     }
 }
 
@@ -214,7 +163,7 @@ static void tell_below(struct hub *h, struct hub_path *top, struct event *e)
             struct list *next = p->place.next;
             path->len -= (size_t)p->name_len + 1;
             missing = missing == p ? NULL : missing;
-            p = registry_trim(&h->registry, p);
+            p = p->parent;
             enter = false;
             if (next == &p->children)
                 continue;
@@ -227,8 +176,7 @@ static void tell_below(struct hub *h, struct hub_path *top, struct event *e)
             missing = p;
         enter = stood || h->any_removal > 0;
         if (enter) {
-            tell(h, &p->exact, e, stood ? REACH_ALL : REACH_ANY_REMOVAL);
-            tell(h, &p->deep, e, stood ? REACH_ALL : REACH_ANY_REMOVAL);
+            tell(h, p, e, stood ? REACH_ALL : REACH_ANY_REMOVAL);
             set_exists(h, p, false);
         }
     }
@@ -258,32 +206,105 @@ static void deliver(struct hub *h, struct event *e)
             tell_below(h, p, e);
         set_exists(h, p, false);
     }
-    while (p != NULL) {
-        size_t above = p->parent != NULL ? len - p->name_len - 1 : 0;
-        if (!e->refresh && len == path_len(path))
-            tell(h, &p->exact, e, REACH_ALL);
-        if (!e->refresh)
-            tell(h, &p->deep, e, (ptrdiff_t)len > hidden ? REACH_ALL : REACH_HIDDEN);
-        p = registry_trim(&h->registry, p);
-        len = above;
+    for (; p != NULL && !e->refresh; p = p->parent) {
+        if (len == path_len(path))
+            tell(h, p, e, REACH_ALL);
+        else
+            tell(h, p, e, (ptrdiff_t)len > hidden ? REACH_RECURSIVE : REACH_HIDDEN);
+        len = num_excess(len, p->name_len + 1);
     }
 }
 
 void hub_publish(struct hub *h, struct event *const *events, size_t n)
 {
+    size_t event_bytes = 0;
     h->batch++;
+    h->slot_bytes = 0;
     for (size_t i = 0; i < n; i++) {
-        history_add(&h->history, events[i]->index, events[i]);
-        if (h->watchers > 0)
-            deliver(h, events[i]);
+        struct event *e = events[i];
+        size_t slot_bytes = h->slot_bytes;
+        history_add(&h->history, e->index, e);
+        if (h->watchers == 0)
+            continue;
+        /* The events of this publish are in memory anyway, but its slots are not. */
+        if (h->position - h->turn_position + slot_bytes > h->window_bytes)
+            h->overflows = true;
+        deliver(h, e);
+        if (h->slot_bytes > slot_bytes && !h->overflows)
+            event_bytes += sizeof *e + e->path_len + e->json_len;
+    }
+    h->position += num_min(event_bytes + h->slot_bytes, h->window_bytes / 3 * 2);
+}
+
+void hub_limit_window(struct hub *h, size_t bytes)
+{
+    h->window_bytes = bytes;
+}
+
+/* ---- waking */
+
+/* After NEWS_CANCELLED, another thread may free S at once, unless it needs the wake. */
+static void post(struct subscription *s, unsigned news)
+{
+    if (atomic_fetch_or(&s->news, news) == 0)
+        s->wake(s);
+}
+
+/* For all its feeds at once, so that S never takes a part of a transaction for the whole. */
+static void announce_events(struct hub *h, struct subscription *s)
+{
+    uint64_t last = s->watchers[0].feed->last;
+    for (unsigned i = 1; i < s->n_watchers; i++)
+        last = num_max(last, s->watchers[i].feed->last);
+    atomic_store_explicit(&s->announced, last, memory_order_release);
+    if (s->stream || last <= s->after) {
+        post(s, NEWS_EVENTS);
+        return;
+    }
+    hub_cancel(h, s);
+    post(s, NEWS_EVENTS | NEWS_CANCELLED);
+}
+
+/* F is freed if all its watchers are cancelled. */
+static void wake_feed(struct hub *h, struct feed *f)
+{
+    struct list *next = f->watchers.next, *last = f->watchers.prev;
+    list_del(&f->due);
+    f->has_gap = false;
+    for (bool more = true; more;) {
+        struct subscription *s = CP_CONTAINER_OF(next, struct watcher, place)->subscription;
+        more = next != last;
+        next = next->next;
+        if (f->for_trials)
+            hub_tell_trial(s);
+        else if (f->last > atomic_load(&s->announced))
+            announce_events(h, s);
     }
 }
 
-void subscription_tell_trial(struct subscription *s)
+void hub_wake(struct hub *h)
 {
-    struct event *notice = event_new(V2_GET, 0, SPAN(""), SPAN(""));
-    s->push(s, notice);
-    event_unref(notice);
+    while (!list_empty(&h->due))
+        wake_feed(h, CP_CONTAINER_OF(h->due.next, struct feed, due));
+    h->turn_position = h->position;
+    h->overflows = false;
+
+    uint64_t horizon = num_excess(h->position, h->window_bytes);
+    if (horizon <= h->horizon + h->window_bytes / HORIZONS_A_WINDOW)
+        return;
+    h->horizon = horizon;
+    LIST_FOREACH (pos, &h->subscriptions) {
+        struct subscription *s = CP_CONTAINER_OF(pos, struct subscription, place);
+        if (s->stream) {
+            atomic_store(&s->horizon, horizon);
+            post(s, NEWS_HORIZON);
+        }
+    }
+}
+
+void hub_tell_trial(struct subscription *s)
+{
+    post(s, NEWS_TRIAL);
 }
 
 void hub_announce_trial(struct hub *h, struct span report)
@@ -293,12 +314,14 @@ void hub_announce_trial(struct hub *h, struct span report)
         p = registry_child(&h->registry, p, name);
     if (p == NULL)
         return;
-    LIST_FOREACH (pos, &p->exact) {
-        const struct watcher *w = CP_CONTAINER_OF(pos, struct watcher, place);
-        if (w->for_trials)
-            subscription_tell_trial(w->subscription);
+    LIST_FOREACH (pos, &p->feeds) {
+        struct feed *f = CP_CONTAINER_OF(pos, struct feed, place);
+        if (f->for_trials)
+            make_due(h, f);
     }
 }
+
+/* ---- the history */
 
 void hub_limit_history(struct hub *h, size_t bytes)
 {
@@ -336,8 +359,6 @@ void hub_restore(struct hub *h, uint64_t oldest, uint64_t last, struct event *co
         history_add(&h->history, last, NULL);
 }
 
-/* ---- subscribers */
-
 uint64_t hub_oldest(const struct hub *h)
 {
     return history_oldest(&h->history);
@@ -363,44 +384,82 @@ struct event_block *hub_past(struct hub *h, uint64_t after, uint64_t *oldest)
     return history_read(&h->history, after, oldest);
 }
 
-static void register_all(struct hub *h, struct subscription *s)
+/* ---- subscribers */
+
+static struct event_block *find_recent(const struct hub *h, const struct subscription *s)
 {
-    s->registered = true;
+    const struct event_block *b = history_newest(&h->history);
+    struct event_block *found = NULL;
+    for (unsigned i = event_block_behind(b, s->after); i < b->n; i++) {
+        if (!hub_matches(s, b->events[i]))
+            continue;
+        if (found == NULL)
+            found = event_block_new();
+        event_block_add(found, b->events[i]);
+        if (!s->stream)
+            break;
+    }
+    return found;
+}
+
+void hub_subscribe(struct hub *h, struct subscription *s)
+{
+    CP_ASSERT(s->stream || s->n_watchers == 1);
+    s->recent = find_recent(h, s);
+    s->registered = s->attached = s->stream || s->recent == NULL;
+    if (!s->registered)
+        return;
+    s->read = s->readable = h->history.last;
+    atomic_store(&s->announced, s->read);
+    list_add_tail(&h->subscriptions, &s->place);
     for (unsigned i = 0; i < s->n_watchers; i++) {
         struct watcher *w = &s->watchers[i];
-        CP_ASSERT(w->path.len > 0 && w->path.ptr[0] == '/');
+        CP_ASSERT(w->path.len > 0 && w->path.ptr[0] == '/' && w->cursor == NULL);
         w->subscription = s;
-        w->node = registry_place(&h->registry, w->path);
-        list_add_tail(w->recursive ? &w->node->deep : &w->node->exact, &w->place);
+        registry_add(&h->registry, w);
+        w->cursor = feed_slot_ref(w->feed->tail);
     }
     h->watchers += s->n_watchers;
     h->any_removal += s->any_removal ? s->n_watchers : 0;
 }
 
-unsigned hub_subscribe(struct hub *h, struct subscription *s)
+static void detach(struct hub *h, struct subscription *s)
 {
-    const struct event_block *b = history_newest(&h->history);
-    unsigned first = event_block_behind(b, s->after);
-    CP_ASSERT(s->stream || s->n_watchers == 1);
-    s->registered = false;
-    for (unsigned i = first; i < b->n; i++) {
-        if (!hub_matches(s, b->events[i]))
-            continue;
-        s->after = b->events[i]->index;
-        s->push(s, b->events[i]);
-        if (!s->stream)
-            return i + 1 - first;
-    }
-    register_all(h, s);
-    return b->n - first;
+    for (unsigned i = 0; i < s->n_watchers; i++)
+        registry_remove(&h->registry, &s->watchers[i]);
+    h->watchers -= s->n_watchers;
+    h->any_removal -= s->any_removal ? s->n_watchers : 0;
+    s->attached = false;
 }
 
 void hub_cancel(struct hub *h, struct subscription *s)
 {
-    if (!s->registered)
-        return;
-    for (unsigned i = 0; i < s->n_watchers; i++) {
-        drop(h, &s->watchers[i]);
-        registry_trim_up(&h->registry, s->watchers[i].node);
+    if (s->attached)
+        detach(h, s);
+    if (s->registered)
+        list_del(&s->place);
+    s->registered = false;
+}
+
+static void end_some(struct hub *h, uint64_t index, bool for_outage,
+                     void (*ended)(struct subscription *s))
+{
+    hub_wake(h); /* the events of this turn come before the end */
+    LIST_FOREACH (pos, &h->subscriptions) {
+        struct subscription *s = CP_CONTAINER_OF(pos, struct subscription, place);
+        if (!s->attached || s->after + 1 >= index || (for_outage && s->outlasts_outage))
+            continue;
+        detach(h, s);
+        ended(s);
     }
+}
+
+void hub_end(struct hub *h, uint64_t index, void (*ended)(struct subscription *s))
+{
+    end_some(h, index, false, ended);
+}
+
+void hub_end_for_outage(struct hub *h, void (*ended)(struct subscription *s))
+{
+    end_some(h, UINT64_MAX, true, ended);
 }

@@ -10,8 +10,7 @@
 static struct hub_path *path_new(struct hub_path *parent, struct span name, uint64_t hash)
 {
     struct hub_path *p = mem_zalloc(sizeof *p + name.len);
-    list_init(&p->exact);
-    list_init(&p->deep);
+    list_init(&p->feeds);
     list_init(&p->children);
     list_init(&p->place);
     p->parent = parent;
@@ -92,35 +91,70 @@ static struct hub_path *child_or_new(struct registry *r, struct hub_path *parent
     return p;
 }
 
-struct hub_path *registry_place(struct registry *r, struct span path)
+static struct feed *feed_or_new(struct hub_path *p, const struct watcher *w)
+{
+    LIST_FOREACH (pos, &p->feeds) {
+        struct feed *f = CP_CONTAINER_OF(pos, struct feed, place);
+        if (f->recursive == w->recursive && f->hidden == w->hidden &&
+            f->any_removal == w->subscription->any_removal && f->for_trials == w->for_trials)
+            return f;
+    }
+    struct feed *f = mem_alloc(sizeof *f);
+    *f = (struct feed){.path = p,
+                       .recursive = w->recursive,
+                       .hidden = w->hidden,
+                       .any_removal = w->subscription->any_removal,
+                       .for_trials = w->for_trials,
+                       .tail = feed_slot_new()};
+    list_init(&f->watchers);
+    list_init(&f->due);
+    list_add_tail(&p->feeds, &f->place);
+    return f;
+}
+
+void registry_add(struct registry *r, struct watcher *w)
 {
     struct hub_path *p = r->root;
-    for (struct span name; path_next(&path, &name);)
+    for (struct span rest = w->path, name; path_next(&rest, &name);)
         p = child_or_new(r, p, name);
-    return p;
+    w->feed = feed_or_new(p, w);
+    list_add_tail(&w->feed->watchers, &w->place);
 }
 
-struct hub_path *registry_trim(struct registry *r, struct hub_path *p)
+/* Frees P and its parents as far as nobody needs them. The root stays. */
+static void trim(struct registry *r, struct hub_path *p)
 {
-    struct hub_path *parent = p->parent;
-    if (parent == NULL || !list_empty(&p->exact) || !list_empty(&p->deep) ||
-        !list_empty(&p->children))
-        return parent;
-    struct hub_path **link = &r->bucket[p->hash & (r->buckets - 1)];
-    while (*link != p)
-        link = &(*link)->chain;
-    *link = p->chain;
-    list_del(&p->place);
-    mem_free(p);
-    r->paths--;
-    return parent;
-}
-
-void registry_trim_up(struct registry *r, struct hub_path *p)
-{
-    for (size_t before = r->paths; p != NULL; before = r->paths) {
-        p = registry_trim(r, p);
-        if (r->paths == before)
-            break;
+    while (p->parent != NULL && list_empty(&p->feeds) && list_empty(&p->children)) {
+        struct hub_path *parent = p->parent;
+        struct hub_path **link = &r->bucket[p->hash & (r->buckets - 1)];
+        while (*link != p)
+            link = &(*link)->chain;
+        *link = p->chain;
+        list_del(&p->place);
+        mem_free(p);
+        r->paths--;
+        p = parent;
     }
+}
+
+void registry_remove(struct registry *r, struct watcher *w)
+{
+    struct feed *f = w->feed;
+    list_del(&w->place);
+    if (!list_empty(&f->watchers))
+        return;
+    list_del(&f->place);
+    list_del(&f->due);
+    feed_slot_unref(f->tail);
+    trim(r, f->path);
+    mem_free(f);
+}
+
+size_t registry_bytes(struct span path)
+{
+    const size_t overhead_bytes = 32; /* of a place: its buckets, and the heap's own */
+    size_t bytes = sizeof(struct feed) + sizeof(struct feed_slot) + path.len;
+    for (struct span name; path_next(&path, &name);)
+        bytes += sizeof(struct hub_path) + overhead_bytes;
+    return bytes;
 }

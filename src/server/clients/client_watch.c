@@ -4,18 +4,27 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "server/clients/reply.h"
 
 /* Watches that read on in a long history in one pass: about 0.2 ms, for which all others wait. */
 #define BEHIND_A_PASS 16
 /* Without memory for stalled watchers, one is closed that has taken nothing for longer. */
 #define STALLED_S 1
+/* The memory that a connection is charged covers so many bytes of watched paths. */
+#define PATH_BYTES_COVERED 4096
 
 /* The next client_watches_run looks at S. */
 static void note(struct client_watch *s)
 {
     list_del(&s->due);
     list_add_tail(&s->worker->watches_due, &s->due);
+}
+
+/* Not by the worker's clock, which has only seconds: it would end a watch early. */
+static bool is_timed_out(const struct client_watch *s)
+{
+    return s->end_ns != UINT64_MAX && clock_mono_ns(&clock_system) >= s->end_ns;
 }
 
 /* ---- the engine ---- */
@@ -62,6 +71,23 @@ static void ask_engine(struct client_watch *s)
     }
 }
 
+/* ---- the memory of states ---- */
+
+/* Each client gets its own text of the state, and after a burst all may need one at once. So they
+ * take turns. */
+static bool has_room_for_state(const struct worker *w)
+{
+    const struct http_server *server = w->server;
+
+    return w->state_bytes <= memory_share(server->conf.memory, SHARE_WATCHERS) / server->n_workers;
+}
+
+static void count_state(struct client_watch *s, size_t bytes)
+{
+    s->worker->state_bytes += bytes - s->state_bytes;
+    s->state_bytes = bytes;
+}
+
 /* ---- clients that do not read ---- */
 
 /* Returns false if all stalled watchers together keep too much. */
@@ -90,18 +116,22 @@ static size_t unsent_bytes(const struct client_watch *s)
     return bytes;
 }
 
-/* Drops what a stalled client does not take; it continues from the history. */
-static void bound_queue(struct client_watch *s)
+/* Drops what a slow client has not taken; it continues from the history. */
+static void fall_back(struct client_watch *s)
 {
-    if (s->stream.phase != WATCH_LIVE || s->stream.queue.n == 0 ||
-        !httpd_stream_is_stalled(&s->client->conn) ||
-        (s->stream.queue.n < LIMIT_WATCHER_EVENTS && count_stalled(s, unsent_bytes(s))))
-        return;
     atomic_fetch_add_explicit(&s->worker->server->overflows, 1, memory_order_relaxed);
-    log_info("watch.overflow", LOG_U("undelivered", s->stream.queue.n));
     watch_stream_fall_back(&s->stream);
+    log_seldom(LOG_INFO, "watch.overflow", LOG_U("index", s->stream.at));
     follow_phase(s);
-    (void)count_stalled(s, unsent_bytes(s));
+}
+
+/* LIVE. Counts NEWS against a stalled client, and returns true if it has to fall back. */
+static bool count_missed(struct client_watch *s, unsigned news)
+{
+    if ((news & NEWS_HORIZON) && subscription_is_too_slow(&s->stream.watch.subscription))
+        return true;
+    return watch_stream_has_unread(&s->stream) && (news & NEWS_EVENTS) &&
+           httpd_stream_is_stalled(&s->client->conn) && ++s->missed >= LIMIT_WATCHER_WRITES;
 }
 
 static void report_stuck(const struct client_watch *s)
@@ -115,9 +145,14 @@ static void look_at_stall(struct client_watch *s)
 {
     struct httpd_conn *conn = &s->client->conn;
 
-    bound_queue(s);
+    count_state(s, 0); /* others must not wait for it */
     if (count_stalled(s, unsent_bytes(s)) || s->worker->loop.now_s - conn->moved_s <= STALLED_S)
         return;
+    if (s->stream.phase == WATCH_LIVE && s->stream.queue.n > 0) {
+        fall_back(s);
+        if (count_stalled(s, unsent_bytes(s)))
+            return;
+    }
     (void)count_stalled(s, 0);
     report_stuck(s);
     httpd_close(conn);
@@ -138,9 +173,13 @@ void client_watch_done(struct client_watch *s)
         report_stuck(s);
     if (s->stalled_bytes > 0)
         (void)count_stalled(s, 0);
+    count_state(s, 0);
+    event_unref(s->sending); /* between two of its pieces */
+    s->sending = NULL;
     s->client->watch = NULL;
     s->client = NULL;
     atomic_fetch_sub_explicit(&s->worker->server->watches, 1, memory_order_relaxed);
+    atomic_fetch_sub(&s->worker->server->path_bytes, s->path_bytes);
     list_del(&s->place);
     list_del(&s->due);
     watch_stream_stop(&s->stream);
@@ -154,9 +193,13 @@ void client_watch_done(struct client_watch *s)
 
 void client_watch_opened(struct client_watch *s)
 {
+    const struct watch_spec *spec = &s->stream.spec;
+    const struct watch *watch = &s->stream.watch;
+
     s->opened = true;
-    if (s->stream.watch.code != V2_OK)
+    if (watch->code != V2_OK || (!spec->stream && watch->subscription.recent != NULL))
         count_held(s, false);
+    watch_stream_opened(&s->stream);
     if (s->client == NULL) {
         if (s->held)
             leave_engine(s);
@@ -164,9 +207,13 @@ void client_watch_opened(struct client_watch *s)
             client_watch_free(s);
         return;
     }
-    watch_stream_opened(&s->stream);
     follow_phase(s);
     s->fresh = s->stream.phase == WATCH_LIVE;
+    if (s->fresh && !s->was_live) {
+        s->was_live = true;
+        if (spec->follows && spec->after == WATCH_FROM_NOW && !is_timed_out(s))
+            watch_stream_sync(&s->stream, s->stream.at);
+    }
     note(s);
 }
 
@@ -180,20 +227,21 @@ void client_watch_closed(struct client_watch *s)
         client_watch_free(s);
 }
 
-void client_watch_event(struct client_watch *s, struct event *event)
+void client_watch_woken(struct client_watch *s)
 {
-    if (s->client == NULL) {
-        event_unref(event);
+    unsigned news = watch_stream_woken(&s->stream);
+
+    if (s->client == NULL)
+        return;
+    if (s->stream.phase != WATCH_LIVE) {
+        if ((news & NEWS_CANCELLED) && !s->leaving)
+            count_held(s, false);
+        follow_phase(s);
+    } else if (count_missed(s, news)) {
+        fall_back(s);
+    } else if (s->stream.queue.n == 0) {
         return;
     }
-    if (s->stream.queue.n > 0)
-        bound_queue(s);
-    if (s->stream.phase == WATCH_LIVE)
-        metric_count(&s->worker->metrics.events, 1);
-    watch_stream_event(&s->stream, event);
-    if (!s->stream.spec.stream && !s->leaving) /* the engine has forgotten it */
-        count_held(s, false);
-    s->spoke_s = s->worker->loop.now_s;
     httpd_stream_wake(&s->client->conn); /* one without a head yet is due anyway */
 }
 
@@ -207,12 +255,6 @@ void client_watch_ended(struct client_watch *s)
 }
 
 /* ---- lines for the client ---- */
-
-/* Not by the worker's clock, which has only seconds: it would end a watch early. */
-static bool is_timed_out(const struct client_watch *s)
-{
-    return s->end_ns != UINT64_MAX && clock_mono_ns(&clock_system) >= s->end_ns;
-}
 
 /* With an empty queue. True: the time-out has ended it, and its last lines are queued. */
 static bool end_in_time(struct client_watch *s)
@@ -231,6 +273,14 @@ static bool has_lines(struct client_watch *s)
         return true;
 
     struct worker *w = s->worker;
+    bool in_state = s->stream.phase == WATCH_RESET || s->stream.phase == WATCH_STATE;
+
+    if (in_state && !has_room_for_state(w)) {
+        list_del(&s->due);
+        list_add_tail(&w->watches_paused, &s->due);
+        return false;
+    }
+
     enum watch_need need = watch_stream_next(&s->stream, w->loop.now_s);
 
     if (s->stream.reset != RESET_NONE)
@@ -238,7 +288,8 @@ static bool has_lines(struct client_watch *s)
     s->stream.reset = RESET_NONE;
     switch (need) {
     case WATCH_HAS_LINES:
-        s->spoke_s = w->loop.now_s;
+        if (in_state)
+            count_state(s, unsent_bytes(s));
         client_watches_judge(w); /* the lines may be newer than the accounts that were seen last */
         return true;
     case WATCH_HAS_WORK:
@@ -260,17 +311,59 @@ static void release_line(void *watch)
 
     event_unref(s->sending);
     s->sending = NULL;
+    s->missed = 0;
     watch_stream_sent(&s->stream);
+    if (s->state_bytes > 0)
+        count_state(s, unsent_bytes(s));
     if (s->stalled_bytes > 0)
         (void)count_stalled(s, 0);
+}
+
+static struct httpd_bytes next_piece_of_frame(struct client_watch *s)
+{
+    struct buf head = {0};
+
+    switch (s->next_piece) {
+    case PIECE_HEAD:
+        s->next_piece = PIECE_JSON;
+        watch_line_frame_head(&head, s->sending);
+        return httpd_bytes_of(&head);
+    case PIECE_JSON:
+        s->next_piece = PIECE_END;
+        return (struct httpd_bytes){.span = event_json(s->sending)};
+    case PIECE_END:
+        s->next_piece = PIECE_HEAD;
+        return (struct httpd_bytes){SPAN("\n"), release_line, s};
+    }
+    CP_NEVER("a piece of a frame");
+}
+
+static inline struct event *take_line(struct client_watch *s)
+{
+    struct event *line = watch_stream_take(&s->stream);
+
+    follow_phase(s);
+    s->spoke_s = s->worker->loop.now_s;
+    if (line->action != V2_GET)
+        metric_count(&s->worker->metrics.events, 1);
+    return line;
 }
 
 /* One line a chunk, as v2: some clients take a chunk for a document. */
 enum httpd_next client_watch_next_line(struct client_watch *s, struct httpd_bytes *piece)
 {
-    if (!has_lines(s))
-        return s->stream.broken ? HTTPD_ABORT : HTTPD_WAIT;
-    s->sending = watch_queue_take(&s->stream.queue);
+    if (s->sending == NULL) {
+        if (!has_lines(s))
+            return s->stream.broken ? HTTPD_ABORT : HTTPD_WAIT;
+        s->sending = take_line(s);
+    }
+    if (s->stream.spec.framed && s->sending->action != V2_GET) {
+        if (s->sending->json_len > s->worker->server->conf.head_bytes) {
+            *piece = next_piece_of_frame(s);
+            return HTTPD_MORE;
+        }
+        s->sending = watch_line_framed(s->sending);
+    }
     *piece = (struct httpd_bytes){event_json(s->sending), release_line, s};
     if (watch_line_is_end(s->sending) || !s->stream.spec.stream)
         return HTTPD_END;
@@ -302,21 +395,6 @@ void client_watch_hangup(struct client_watch *s)
     look_at_clock(s);
 }
 
-/* All that belongs to the turn in which the engine took S has come. */
-static void begin_live(struct client_watch *s)
-{
-    s->fresh = false;
-    if (s->stream.phase != WATCH_LIVE)
-        return;
-    if (s->stream.at < s->stream.watch.etcd_index)
-        s->stream.at = s->stream.watch.etcd_index;
-    if (s->stream.spec.follows && s->stream.spec.after == WATCH_FROM_NOW && !s->was_live &&
-        !is_timed_out(s))
-        watch_stream_sync(&s->stream, s->stream.at);
-    s->was_live = true;
-    look_at_clock(s);
-}
-
 /* Sends the head of the body that grows, or the whole answer: then S is gone. */
 static void answer(struct client_watch *s)
 {
@@ -337,7 +415,7 @@ static void answer(struct client_watch *s)
         reply_stream(k, &r);
         return;
     }
-    r.event = watch_queue_take(&stream->queue); /* the history had it */
+    r.event = take_line(s); /* the history had it */
     client_watch_done(s);
     reply_send_chunked(k, &r);
 }
@@ -345,8 +423,10 @@ static void answer(struct client_watch *s)
 static void run(struct client_watch *s)
 {
     list_del(&s->due);
-    if (s->fresh)
-        begin_live(s);
+    if (s->fresh) { /* all that belongs to the turn in which the engine took it has come */
+        s->fresh = false;
+        look_at_clock(s);
+    }
 
     bool has_news = has_lines(s) || s->stream.broken;
 
@@ -360,12 +440,17 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
 {
     struct worker *w = k->worker;
     unsigned others = atomic_fetch_add_explicit(&w->server->watches, 1, memory_order_relaxed);
+    size_t path_bytes = num_excess(watch_spec_bytes(spec), PATH_BYTES_COVERED);
+
+    atomic_fetch_add(&w->server->path_bytes, path_bytes);
+
     bool fits = http_server_fits_watch(w->server, others);
 
     if (!fits) /* else those who try again would take the room of writers */
         httpd_close_after_response(k->conn);
     if (!fits || others >= w->server->conf.watchers_max) {
         atomic_fetch_sub_explicit(&w->server->watches, 1, memory_order_relaxed);
+        atomic_fetch_sub(&w->server->path_bytes, path_bytes);
         atomic_fetch_add_explicit(&w->server->refused_watches, 1, memory_order_relaxed);
         watch_spec_fini(spec);
         reply_unavailable(k, "etcdserver: too many watches");
@@ -378,6 +463,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
                       w->loop.number);
     s->stream.memory.budget = w->server->api->memory;
     s->worker = w;
+    s->path_bytes = path_bytes;
     s->client = client_of(k->conn);
     s->client->watch = s;
     s->is_go_client = k->is_go_client;
@@ -387,7 +473,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
         s->end_ns = 0;
     else if (s->stream.spec.has_timeout)
         s->end_ns = clock_mono_ns(&clock_system) + s->stream.spec.timeout_s * (uint64_t)NS_PER_S;
-    s->stream.watch.subscription.push = engine_callback_push;
+    s->stream.watch.subscription.wake = engine_callback_wake;
     s->stream.watch.opened = engine_callback_opened;
     s->stream.watch.ended = engine_callback_ended;
     s->stream.watch.closed = engine_callback_closed;
@@ -396,10 +482,22 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
     run(s);
 }
 
+static bool can_resume(const struct worker *w)
+{
+    return !list_empty(&w->watches_paused) && has_room_for_state(w);
+}
+
+bool client_watches_are_due(const struct worker *w)
+{
+    return !list_empty(&w->watches_due) || !list_empty(&w->watches_behind) || can_resume(w);
+}
+
 void client_watches_run(struct worker *w)
 {
     struct list now;
 
+    while (can_resume(w))
+        run(CP_CONTAINER_OF(w->watches_paused.next, struct client_watch, due));
     /* What is noted meanwhile has its turn in the next run. */
     list_init(&now);
     list_add_tail(&w->watches_due, &now);
@@ -455,12 +553,14 @@ void client_watch_drain(struct client_watch *s)
         reply_unavailable(client->request, CAUSE_STOPPED);
         return;
     }
+    if (httpd_stream_is_stalled(&client->conn))
+        httpd_close(&client->conn);
+    if (watch_stream_has_unread(&s->stream))
+        return; /* its events come first */
     if (s->is_go_client)
         watch_stream_end(&s->stream, s->worker->complete);
     else
         watch_stream_interrupt(&s->stream, s->worker->complete);
     follow_phase(s);
     httpd_stream_wake(&client->conn);
-    if (httpd_stream_is_stalled(&client->conn))
-        httpd_close(&client->conn);
 }

@@ -23,18 +23,23 @@ struct client_watch {
     struct client *client; /* NULL: it has gone. It has a request until the head is sent */
     bool is_go_client;     /* see user_agent_is_go */
     struct event *sending; /* the line that httpd has, or NULL */
+    /* A large server-sent event leaves in three pieces, so that it needs no copy. */
+    enum { PIECE_HEAD, PIECE_JSON, PIECE_END } next_piece;
+    unsigned missed;       /* how often events have come since it stalled */
     size_t stalled_bytes;  /* its part of those of the server */
+    size_t path_bytes;     /* the same */
+    size_t state_bytes;    /* its part of those of the worker */
     uint64_t spoke_s;      /* when a line was queued last, monotonic */
     uint64_t end_ns;       /* when the time-out ends it, monotonic; UINT64_MAX: never */
     struct list place;     /* in the worker's watches */
-    struct list due;       /* in its watches_due or watches_behind, or in none */
+    struct list due;       /* in its watches_due, watches_behind or watches_paused, or in none */
 };
 
 /* Answers K, now or later, with the watch that SPEC describes; takes SPEC. */
 void client_watch_open(struct request *k, struct watch_spec *spec);
 /* What the engine sent. */
 void client_watch_opened(struct client_watch *s);
-void client_watch_event(struct client_watch *s, struct event *event); /* takes EVENT */
+void client_watch_woken(struct client_watch *s);
 void client_watch_ended(struct client_watch *s);
 void client_watch_closed(struct client_watch *s);
 
@@ -47,6 +52,8 @@ void client_watch_drain(struct client_watch *s);
 
 /* Once a pass, and behind the mail: those that were noted. */
 void client_watches_run(struct worker *w);
+/* Has that call something to do? */
+bool client_watches_are_due(const struct worker *w);
 /* Once a second: time-outs, sync lines, and clients that take nothing. */
 void client_watches_second(struct worker *w);
 /* Accounts have changed: ends the watches of W that are not allowed any more. */

@@ -59,7 +59,7 @@ void engine_callback_closed(struct watch *watch)
     gather(watch_of(watch)->worker, &watch->mail, MAIL_CLOSED);
 }
 
-static void deliver(struct client_watch *s, struct event *event)
+static void deliver(struct client_watch *s, bool has_ended)
 {
     struct worker *w = s->worker;
     struct delivery *d = w->out_events;
@@ -71,18 +71,18 @@ static void deliver(struct client_watch *s, struct event *event)
         gather(w, &d->mail, MAIL_EVENTS);
     }
     d->items[d->n].watch = s;
-    d->items[d->n].event = event;
+    d->items[d->n].has_ended = has_ended;
     d->n++;
 }
 
-void engine_callback_push(struct subscription *s, struct event *event)
+void engine_callback_wake(struct subscription *s)
 {
-    deliver(CP_CONTAINER_OF(s, struct client_watch, stream.watch.subscription), event_ref(event));
+    deliver(CP_CONTAINER_OF(s, struct client_watch, stream.watch.subscription), false);
 }
 
 void engine_callback_ended(struct watch *watch)
 {
-    deliver(watch_of(watch), NULL);
+    deliver(watch_of(watch), true);
 }
 
 void http_server_turn_end(void *server, uint64_t index)

@@ -37,7 +37,8 @@ static size_t connections_that_fit(const struct http_server *s)
 
 static size_t watches_that_fit(const struct http_server *s)
 {
-    return connections_that_fit(s) / 4 * 3;
+    return num_excess(connections_that_fit(s) / 4 * 3,
+                      atomic_load(&s->path_bytes) / s->connection_bytes);
 }
 
 size_t http_server_connections_limit(const struct http_server *s)

@@ -87,6 +87,7 @@ void worker_init(struct worker *w, struct http_server *s)
     list_init(&w->watches);
     list_init(&w->watches_due);
     list_init(&w->watches_behind);
+    list_init(&w->watches_paused);
 }
 
 void worker_fini(struct worker *w)
@@ -102,10 +103,10 @@ static struct client_watch *watch_of(struct mail *m)
 static void take_events(struct delivery *d)
 {
     for (unsigned i = 0; i < d->n; i++) {
-        if (d->items[i].event != NULL)
-            client_watch_event(d->items[i].watch, d->items[i].event);
-        else
+        if (d->items[i].has_ended)
             client_watch_ended(d->items[i].watch);
+        else
+            client_watch_woken(d->items[i].watch);
     }
     mem_free(d);
 }
@@ -139,8 +140,6 @@ static void on_mail(struct httpd_worker *worker, struct mail *first)
 {
     struct worker *w = worker_of(worker);
 
-    /* Behind taking it: what the accounts of its time forbid is not sent. */
-    client_watches_judge(w);
     for (struct mail *m = first, *next; m != NULL; m = next) {
         next = m->next;
         switch ((enum worker_mail)m->kind) {
@@ -166,6 +165,8 @@ static void on_mail(struct httpd_worker *worker, struct mail *first)
             break;
         }
     }
+    /* After taking the news: what the accounts of its time forbid is not sent. */
+    client_watches_judge(w);
     client_watches_run(w);
 }
 
@@ -261,7 +262,7 @@ static void on_served(struct httpd_worker *worker)
     /* Once for all that this round has for the engine: what comes together is one turn of it and
      * one write of the log. */
     worker_ring(w);
-    if (!list_empty(&w->watches_due) || !list_empty(&w->watches_behind))
+    if (client_watches_are_due(w))
         mailbox_wake(&worker->mailbox); /* no sleep before their turn */
     if (worker->draining)
         tell_settled(w);

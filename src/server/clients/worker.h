@@ -33,14 +33,14 @@ enum worker_mail {
     MAIL_EVENTS,        /* struct delivery */
 };
 
-/* Events of one turn of the engine for watches of one worker. */
+/* The watches of one worker that have news from one turn of the engine. */
 #define DELIVERY_ITEMS 64
 struct delivery {
     struct mail mail;
     unsigned n;
     struct {
         struct client_watch *watch;
-        struct event *event; /* one reference; NULL: no more will come */
+        bool has_ended; /* else it was woken */
     } items[DELIVERY_ITEMS];
 };
 
@@ -71,6 +71,8 @@ struct worker {
     struct list watches;        /* struct client_watch: all that have a client */
     struct list watches_due;    /* there is something to do for them */
     struct list watches_behind; /* they read the history, a few in each pass */
+    struct list watches_paused; /* they make their state when state_bytes has gone down */
+    size_t state_bytes;         /* of states on their way to clients that are not stalled */
     unsigned held_watches;      /* those that the engine has */
     unsigned unrung;            /* what the engine was given since it was rung for the last time */
     const struct accounts *judged; /* those by which they may be; a reference, or NULL */
@@ -95,6 +97,7 @@ struct http_server {
      * replies. */
     atomic_bool cut;
     atomic_uint watches;         /* watches that have a client */
+    atomic_size_t path_bytes;    /* of their paths, beyond what connection_bytes covers */
     atomic_size_t stalled_bytes; /* kept for watchers that do not read */
     atomic_size_t bodies;        /* of requests and replies, see LIMIT_BODIES_BYTES */
     atomic_uint_fast64_t overflows, refused_watches;
@@ -137,4 +140,4 @@ void engine_callback_confirmed(struct quorum_read *r);
 void engine_callback_opened(struct watch *watch);
 void engine_callback_ended(struct watch *watch);
 void engine_callback_closed(struct watch *watch);
-void engine_callback_push(struct subscription *s, struct event *event);
+void engine_callback_wake(struct subscription *s);

@@ -20,11 +20,10 @@ LARGE = "x" * 2000000
 
 
 @contextlib.contextmanager
-def member(limit_mib=LIMIT_MIB):
-    with Member("--max-memory", "%dM" % limit_mib, "--workers", "2") as m:
+def member(limit_mib=LIMIT_MIB, flags=()):
+    with Member("--max-memory", "%dM" % limit_mib, "--workers", "2", *flags) as m:
         yield m
-        with open("/proc/%d/status" % m.process.pid, encoding="ascii") as f:
-            peak_mib = next(int(line.split()[1]) for line in f if line.startswith("VmHWM")) // 1024
+        peak_mib = m.resident_kib("VmHWM") // 1024
         assert peak_mib <= limit_mib, "%d MiB" % peak_mib
 
 

@@ -40,12 +40,12 @@ struct watch {
     uint64_t oldest;
     uint64_t past;                              /* events up to this index are for engine_past */
     uint64_t etcd_index, raft_index, raft_term; /* as of the start of the watch */
-    /* Engine thread: subscribed or refused. Events behind `past` are pushed from then on. */
+    /* Engine thread: subscribed or refused. The subscription gets the events after `past`. */
     void (*opened)(struct watch *w);
-    /* Engine thread, after opened(): no push follows. It is given back by engine_unwatch all the
+    /* Engine thread, after opened(): no event follows. It is given back by engine_unwatch all the
      * same. */
     void (*ended)(struct watch *w);
-    /* Engine thread, after engine_unwatch: the hub holds it no more, no push follows; gives it
+    /* Engine thread, after engine_unwatch: the hub holds it no more, no wake follows; gives it
      * back. */
     void (*closed)(struct watch *w);
 };

@@ -29,6 +29,7 @@ void memory_use_divide(struct memory_use *use)
     if (use->conf->history_bytes != 0)
         event_bytes = num_min(event_bytes, use->conf->history_bytes);
     hub_limit_history(use->state->hub, event_bytes);
+    hub_limit_window(use->state->hub, memory_share(budget, SHARE_WATCHERS));
 }
 
 static void warn_if_nearly_full(struct memory_use *use, uint64_t data_bytes, uint64_t limit_bytes)

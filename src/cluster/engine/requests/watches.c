@@ -18,13 +18,14 @@ static void open_watch(struct hub *hub, const struct watch_begin *now, struct wa
         w->code = V2_RAFT_INTERNAL;
     else if (w->subscription.after + 1 < w->oldest)
         w->code = V2_EVENT_INDEX_CLEARED;
+    else
+        hub_subscribe(hub, &w->subscription);
     w->opened(w);
     if (w->code != V2_OK)
         return;
-    (void)hub_subscribe(hub, &w->subscription);
     const struct watcher *last = &w->subscription.watchers[w->subscription.n_watchers - 1];
     if (last->for_trials && trial_table_has_machine(store_trials(now->store), last->path))
-        subscription_tell_trial(&w->subscription);
+        hub_tell_trial(&w->subscription);
 }
 
 unsigned watches_serve(struct mail_queue *waiting, struct hub *hub, const struct watch_begin *now)

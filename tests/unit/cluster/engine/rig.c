@@ -1,4 +1,5 @@
 #include "rig.h"
+#include "subscriber.h"
 
 #include "cluster/engine/status.h"
 #include "data/store/read.h"
@@ -92,7 +93,7 @@ static void wait_for(const bool *what)
     pthread_mutex_unlock(&lock);
 }
 
-static void on_push(struct subscription *subscription, struct event *event)
+static void hear(struct subscription *subscription, struct event *event)
 {
     struct rig_watch *w = CP_CONTAINER_OF(subscription, struct rig_watch, watch.subscription);
     pthread_mutex_lock(&lock);
@@ -102,8 +103,14 @@ static void on_push(struct subscription *subscription, struct event *event)
     pthread_mutex_unlock(&lock);
 }
 
+static void on_wake(struct subscription *s)
+{
+    subscriber_read_news(s, hear);
+}
+
 static void on_opened(struct watch *watch)
 {
+    subscriber_read_recent(&watch->subscription, hear);
     note(&CP_CONTAINER_OF(watch, struct rig_watch, watch)->opened);
 }
 
@@ -127,7 +134,7 @@ static void begin_watch(struct rig_watch *w, struct engine *engine, const char *
                                                .after = since > 0 ? since - 1 : WATCH_FROM_NOW,
                                                .stream = true,
                                                .outlasts_outage = outlasts_outage,
-                                               .push = on_push},
+                                               .wake = on_wake},
                               .opened = on_opened,
                               .ended = on_ended,
                               .closed = on_closed};
@@ -163,6 +170,7 @@ void rig_unwatch(struct rig_watch *w)
         engine_unwatch(w->engine, &w->watch);
         wait_for(&w->closed);
     }
+    subscription_release(&w->watch.subscription);
     for (unsigned i = 0; i < w->n_seen; i++)
         event_unref(w->seen[i]);
 }

@@ -86,10 +86,9 @@ TEST(their_number_is_limited)
 
 static unsigned notices;
 
-static void count_notice(struct subscription *s, struct event *event)
+static void count_notice(struct subscription *s)
 {
-    (void)s;
-    ck_assert_int_eq(event->action, V2_GET);
+    ck_assert_uint_eq(subscription_take_news(s), NEWS_TRIAL);
     notices++;
 }
 
@@ -99,14 +98,14 @@ TEST(a_snapshot_tells_the_chosen)
     struct replica *follower = replica_new();
     struct watcher watcher = {.path = SPAN(REPORT), .for_trials = true};
     struct subscription watch = {
-        .watchers = &watcher, .n_watchers = 1, .stream = true, .push = count_notice};
+        .watchers = &watcher, .n_watchers = 1, .stream = true, .wake = count_notice};
     struct buf snapshot = {0}, again = {0}, machines = {0};
     struct command choose = {.kind = COMMAND_TRIAL, .trial = {.verb = TRIAL_CHOOSE, .id = start()}};
 
     replica_dump(member, &snapshot);
     replica_install(follower, buf_as_span(&snapshot));
     ck_assert_uint_eq(store_trials(follower->state.store)->n, 1);
-    (void)hub_subscribe(follower->state.hub, &watch);
+    hub_subscribe(follower->state.hub, &watch);
 
     texts_pack(&machines, SPAN(REPORT));
     choose.trial.part[TRIAL_CONDITIONS] = buf_as_span(&conditions);
@@ -115,7 +114,9 @@ TEST(a_snapshot_tells_the_chosen)
     buf_clear(&snapshot);
     replica_dump(member, &snapshot);
     replica_install(follower, buf_as_span(&snapshot));
+    hub_wake(follower->state.hub);
     ck_assert_uint_eq(notices, 1);
+    subscription_release(&watch);
     replica_dump(follower, &again);
     ck_assert_str_eq(strstr(buf_cstr(&again), "{\"trial\""),
                      strstr(buf_cstr(&snapshot), "{\"trial\""));

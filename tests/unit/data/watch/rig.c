@@ -1,9 +1,10 @@
 #include "rig.h"
 
-enum v2_code listen_from(struct hub *h, struct subscription *s, uint64_t *oldest)
+enum v2_code listen_from(struct hub *h, struct subscription *s, subscriber_hear *hear,
+                         uint64_t *oldest)
 {
     *oldest = hub_oldest(h);
-    s->registered = false;
+    subscription_release(s);
     if (s->after + 1 < *oldest)
         return V2_EVENT_INDEX_CLEARED;
     hub_show(h);
@@ -11,7 +12,7 @@ enum v2_code listen_from(struct hub *h, struct subscription *s, uint64_t *oldest
         for (unsigned i = event_block_behind(b, s->after); i < b->n; i++) {
             if (!hub_matches(s, b->events[i]))
                 continue;
-            s->push(s, b->events[i]);
+            hear(s, b->events[i]);
             if (!s->stream) {
                 event_block_unref(b);
                 return V2_OK;
@@ -20,6 +21,7 @@ enum v2_code listen_from(struct hub *h, struct subscription *s, uint64_t *oldest
         s->after = b->events[b->n - 1]->index;
     }
     ck_assert_uint_ge(s->after, hub_newest_past(h));
-    ck_assert_uint_le(hub_subscribe(h, s), EVENT_BLOCK);
+    hub_subscribe(h, s);
+    subscriber_read_recent(s, hear);
     return V2_OK;
 }

@@ -12,6 +12,16 @@ struct ear {
     size_t n;
 };
 
+static struct ear *ears[8]; /* of the running scene */
+static size_t n_ears;
+
+static void end_scene(struct hub *h)
+{
+    hub_free(h);
+    while (n_ears > 0)
+        subscription_release(&ears[--n_ears]->s);
+}
+
 static void hear(struct subscription *s, struct event *e)
 {
     struct ear *ear = (struct ear *)(void *)s;
@@ -19,11 +29,16 @@ static void hear(struct subscription *s, struct event *e)
     ear->heard[ear->n++] = e->index;
 }
 
+static void on_wake(struct subscription *s)
+{
+    subscriber_read_news(s, hear);
+}
+
 static struct ear ear_on(const char *path, bool recursive, bool stream, uint64_t since)
 {
     return (struct ear){
         .w = {.path = span_of(path), .recursive = recursive},
-        .s = {.n_watchers = 1, .after = since > 0 ? since - 1 : 0, .stream = stream, .push = hear}};
+        .s = {.n_watchers = 1, .after = since > 0 ? since - 1 : 0, .stream = stream, .wake = on_wake}};
 }
 
 static struct event *event_of(enum v2_action action, uint64_t index, const char *path, bool dir)
@@ -38,13 +53,16 @@ static void publish(struct hub *h, enum v2_action action, uint64_t index, const 
 {
     struct event *e = event_of(action, index, path, dir);
     hub_publish(h, &e, 1);
+    hub_wake(h);
     event_unref(e);
 }
 
 static enum v2_code subscribe_from(struct hub *h, struct ear *ear, uint64_t *oldest)
 {
     ear->s.watchers = &ear->w;
-    return listen_from(h, &ear->s, oldest);
+    ck_assert_uint_lt(n_ears, CP_COUNT(ears));
+    ears[n_ears++] = ear;
+    return listen_from(h, &ear->s, hear, oldest);
 }
 
 static enum v2_code subscribe(struct hub *h, struct ear *ear)
@@ -112,7 +130,7 @@ TEST(who_is_told, .times = CP_COUNT(scenes))
     ck_assert_msg(ear.n == (scenes[_i].told ? 1 : 0), "%s: told %zu times", scenes[_i].name, ear.n);
     ck_assert_uint_eq(hub_watchers(h), scenes[_i].told ? 0 : 1);
     ck_assert(ear.s.registered == !scenes[_i].told);
-    hub_free(h);
+    end_scene(h);
 }
 
 TEST(a_stream_hears_a_deletion_once)
@@ -129,7 +147,7 @@ TEST(a_stream_hears_a_deletion_once)
     hub_cancel(h, &at.s);
     hub_cancel(h, &at.s);
     ck_assert_uint_eq(hub_watchers(h), 1);
-    hub_free(h);
+    end_scene(h);
 }
 
 TEST(a_past_stream_goes_on_into_the_present)
@@ -145,7 +163,7 @@ TEST(a_past_stream_goes_on_into_the_present)
     ck_assert_uint_eq(ear.n, 4);
     for (size_t i = 0; i < 4; i++)
         ck_assert_uint_eq(ear.heard[i], want[i]);
-    hub_free(h);
+    end_scene(h);
 }
 
 TEST(one_shot_takes_the_first_of_the_past)
@@ -159,7 +177,7 @@ TEST(one_shot_takes_the_first_of_the_past)
     ck_assert_uint_eq(hub_watchers(h), 0);
     ck_assert_uint_eq(ear.n, 1);
     ck_assert_uint_eq(ear.heard[0], 2);
-    hub_free(h);
+    end_scene(h);
 }
 
 TEST(the_future_waits_for_its_index)
@@ -173,7 +191,7 @@ TEST(the_future_waits_for_its_index)
     publish(h, V2_SET, 4, "/a", false);
     ck_assert_uint_eq(ear.n, 1);
     ck_assert_uint_eq(ear.heard[0], 4);
-    hub_free(h);
+    end_scene(h);
 }
 
 TEST(refresh_tells_nobody_and_takes_no_place)
@@ -184,6 +202,7 @@ TEST(refresh_tells_nobody_and_takes_no_place)
     struct event *e = event_of(V2_SET, 1, "/a", false);
     e->refresh = true;
     hub_publish(h, &e, 1);
+    hub_wake(h);
     event_unref(e);
     ck_assert_uint_eq(live.n, 0);
     subscribe(h, &past);
@@ -193,7 +212,7 @@ TEST(refresh_tells_nobody_and_takes_no_place)
     struct ear late = ear_on("/a", false, false, 1);
     ck_assert_int_eq(subscribe(h, &late), V2_OK);
     ck_assert_uint_eq(late.heard[0], 2);
-    hub_free(h);
+    end_scene(h);
 }
 
 /* Only events count, not indexes. */
@@ -224,7 +243,7 @@ TEST(history_ends)
     ck_assert_uint_eq(oldest, 201);
     late.s.after = 200;
     ck_assert_int_eq(subscribe_from(h, &late, &oldest), V2_OK);
-    hub_free(h);
+    end_scene(h);
 }
 
 /* Made, deleted with its directory and made again within one publish: the version before knows
@@ -243,10 +262,11 @@ TEST(born_and_dead_in_one_publish)
         event_of(V2_DELETE, 4, "/d", true),
     };
     hub_publish(h, e, 4);
+    hub_wake(h);
     ck_assert_uint_eq(file.n, 2);
     ck_assert_uint_eq(file.heard[1], 2);
     ck_assert_uint_eq(never.n, 0);
     for (size_t i = 0; i < 4; i++)
         event_unref(e[i]);
-    hub_free(h);
+    end_scene(h);
 }

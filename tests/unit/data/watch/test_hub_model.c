@@ -118,11 +118,16 @@ static bool existed(void *ctx, const struct event *e, struct span path)
     return t->published[parse(path)] != NOTHING;
 }
 
-static void push(struct subscription *s, struct event *e)
+static void hear(struct subscription *s, struct event *e)
 {
     struct ear *ear = (struct ear *)(void *)s;
     ck_assert_uint_lt(ear->n_got, LOG_MAX);
     ear->got[ear->n_got++] = e->index;
+}
+
+static void on_wake(struct subscription *s)
+{
+    subscriber_read_news(s, hear);
 }
 
 static void expect(struct ear *ear, uint64_t index)
@@ -186,6 +191,7 @@ static struct event *change(struct twin *t)
 static void listen_anew(struct twin *t, struct ear *ear)
 {
     hub_cancel(t->hub, &ear->s);
+    subscription_release(&ear->s);
     ear->n_got = ear->n_want = 0;
     ear->path = (int)draw(t, draw(t, 2) == 0 ? PATHS : 21);
     spell(ear->path, ear->text);
@@ -196,14 +202,14 @@ static void listen_anew(struct twin *t, struct ear *ear)
                                    .after = t->last,
                                    .stream = draw(t, 2) == 0,
                                    .any_removal = draw(t, 4) == 0,
-                                   .push = push};
+                                   .wake = on_wake};
     if (draw(t, 2) == 0) {
         uint64_t back = draw(t, HISTORY + 10);
         ear->s.after = t->last + 5 > back ? t->last + 5 - back : 0;
     }
     uint64_t oldest, from = ear->after = ear->s.after;
     ear->live = from >= t->lost;
-    enum v2_code code = listen_from(t->hub, &ear->s, &oldest);
+    enum v2_code code = listen_from(t->hub, &ear->s, hear, &oldest);
     ck_assert_int_eq(code, ear->live ? V2_OK : V2_EVENT_INDEX_CLEARED);
     ck_assert_uint_eq(oldest, t->lost + 1);
     for (size_t i = 0; ear->live && i < t->n_past; i++) {
@@ -249,6 +255,7 @@ TEST(same_as_the_naive_twin)
                 batch[n++] = e;
         }
         hub_publish(t->hub, batch, n);
+        hub_wake(t->hub);
         memcpy(t->published, t->now, sizeof t->now);
         while (n > 0)
             event_unref(batch[--n]);
@@ -259,5 +266,7 @@ TEST(same_as_the_naive_twin)
             listen_anew(t, &t->ears[draw(t, EARS)]);
     }
     hub_free(t->hub);
+    for (int i = 0; i < EARS; i++)
+        subscription_release(&t->ears[i].s);
     free(t);
 }

@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define FIRST_INDEX 1000 /* above all that requests name */
+
 enum { MAIL_EMIT = 90, MAIL_NUDGE, MAIL_QUIT };
 
 struct engine {
@@ -18,7 +20,8 @@ struct engine {
     atomic_bool hold;
     atomic_uint refuse, n_watches, n_waiting;
     struct mail *held, **held_last;
-    struct list watches;  /* struct watcher, by place */
+    struct hub *hub;
+    uint64_t index;       /* of the last event */
     struct store *store;  /* empty */
     atomic_bool forgets;
 };
@@ -36,15 +39,15 @@ struct http_server *fake_server;
 
 /* ---- engine ---- */
 
-static struct event *make_event(uint64_t index, size_t size)
+static struct event *make_event(struct engine *engine, const char *key, unsigned number, size_t size)
 {
     struct buf json = {0};
 
-    buf_printf(&json, "{\"index\":%llu,\"pad\":\"", (unsigned long long)index);
+    buf_printf(&json, "{\"index\":%u,\"pad\":\"", number);
     fake_letters(&json, json.len < size ? size - json.len : 0);
     buf_lit(&json, "\"}\n");
 
-    struct event *e = event_new(V2_SET, index, SPAN("/k"), buf_as_span(&json));
+    struct event *e = event_new(V2_SET, ++engine->index, span_of(key), buf_as_span(&json));
 
     buf_fini(&json);
     return e;
@@ -83,74 +86,45 @@ static void release(struct engine *e)
     }
 }
 
-static void hold_watch(struct engine *e, struct watch *w)
-{
-    struct subscription *s = &w->subscription;
-
-    w->etcd_index = 42;
-    w->code = V2_OK;
-    s->registered = true;
-    s->watchers[0].subscription = s;
-    list_init(&s->watchers[0].place);
-    list_add_tail(&e->watches, &s->watchers[0].place);
-    atomic_fetch_add(&e->n_watches, 1);
-}
-
-static void forget_watch(struct engine *e, struct subscription *s)
-{
-    list_del(&s->watchers[0].place);
-    if (s->registered)
-        atomic_fetch_sub(&e->n_watches, 1);
-    s->registered = false;
-}
-
-static void push(struct engine *e, struct subscription *s, struct event *ev)
-{
-    if (!s->stream)
-        forget_watch(e, s);
-    s->push(s, ev);
-}
-
-/* Who continues behind index N is told of N events. */
+/* A long poll that continues in the past finds an event there. */
 static void subscribe(struct engine *e, struct watch *w)
 {
     struct subscription *s = &w->subscription;
-    uint64_t past = s->after != WATCH_FROM_NOW ? s->after : 0;
 
-    hold_watch(e, w);
-    w->opened(w);
-    for (uint64_t i = 0; i < past && s->registered; i++) {
-        struct event *ev = make_event(i + 1, 0);
+    if (!s->stream && s->after != WATCH_FROM_NOW) {
+        struct event *ev = make_event(e, "/a", 1, 0);
 
-        push(e, s, ev);
+        s->recent = event_block_new();
+        event_block_add(s->recent, ev);
         event_unref(ev);
+    } else {
+        s->after = e->index;
+        hub_subscribe(e->hub, s);
     }
+    w->etcd_index = 42;
+    w->code = V2_OK;
+    w->opened(w);
+}
+
+static void end_watch(struct subscription *s)
+{
+    struct watch *w = CP_CONTAINER_OF(s, struct watch, subscription);
+
+    w->why_ended = V2_RAFT_INTERNAL;
+    w->ended(w);
 }
 
 static void emit(struct engine *e, struct emit *m)
 {
     for (unsigned i = 0; i < m->n; i++) {
-        struct event *ev = make_event(i + 1, m->size);
+        struct event *ev = make_event(e, m->key, i + 1, m->size);
 
-        LIST_FOREACH_SAFE (at, tmp, &e->watches) {
-            struct watcher *w = CP_CONTAINER_OF(at, struct watcher, place);
-
-            if (!span_eq(w->path, span_of(m->key)))
-                continue;
-            push(e, w->subscription, ev);
-        }
+        hub_publish(e->hub, &ev, 1);
         event_unref(ev);
     }
-    LIST_FOREACH_SAFE (at, tmp, &e->watches) {
-        struct watcher *w = CP_CONTAINER_OF(at, struct watcher, place);
-        struct watch *watch = CP_CONTAINER_OF(w->subscription, struct watch, subscription);
-
-        if (!m->ends || !span_eq(w->path, span_of(m->key)))
-            continue;
-        list_del(&w->place);
-        watch->why_ended = V2_RAFT_INTERNAL;
-        watch->ended(watch);
-    }
+    if (m->ends)
+        hub_end(e->hub, UINT64_MAX, end_watch);
+    hub_wake(e->hub);
 }
 
 static void take(struct engine *e, struct mail *m)
@@ -169,7 +143,7 @@ static void take(struct engine *e, struct mail *m)
     case MAIL_UNWATCH: {
         struct watch *w = CP_CONTAINER_OF(m, struct watch, mail);
 
-        forget_watch(e, &w->subscription);
+        hub_cancel(e->hub, &w->subscription);
         w->closed(w);
         break;
     }
@@ -203,6 +177,7 @@ static void *run(void *engine)
         }
         if (!atomic_load(&e->hold))
             release(e);
+        atomic_store(&e->n_watches, (unsigned)hub_watchers(e->hub));
         http_server_turn_end(fake_server, 42);
         if (emitted != NULL)
             sem_post(&emitted->done);
@@ -224,7 +199,8 @@ struct engine *fake_start(void)
 
     ck_assert_int_eq(mailbox_init(&e->mailbox, 1000000), 0);
     e->held_last = &e->held;
-    list_init(&e->watches);
+    e->hub = hub_new(1, 0, NULL, NULL);
+    e->index = FIRST_INDEX;
     e->store = store_new();
     ck_assert_int_eq(pthread_create(&e->thread, NULL, run, e), 0);
     return e;
@@ -237,6 +213,7 @@ void fake_stop(struct engine *e)
     ck_assert_uint_eq(atomic_load(&e->n_watches), 0);
     ck_assert_uint_eq(atomic_load(&e->n_waiting), 0);
     mailbox_fini(&e->mailbox);
+    hub_free(e->hub);
     store_free(e->store);
     mem_free(e);
 }

@@ -239,8 +239,8 @@ TEST(bursts_reach_a_client_that_reads)
 
     watch(fd, "?stream");
     client_read_head(fd, &a);
-    fake_emit(b.engine, KEY, 10 * LIMIT_WATCHER_EVENTS, 20);
-    for (unsigned lines = 0; lines < 10 * LIMIT_WATCHER_EVENTS;) {
+    fake_emit(b.engine, KEY, 10 * LIMIT_WATCHER_WRITES, 20);
+    for (unsigned lines = 0; lines < 10 * LIMIT_WATCHER_WRITES;) {
         size_t from = a.body.len;
 
         ck_assert(client_read_chunk(fd, &a));
@@ -350,7 +350,7 @@ TEST(slow_stream_is_cut)
         sent++;
         ck_assert_uint_lt(sent, 100000);
     }
-    ck_assert_uint_gt(sent, LIMIT_WATCHER_EVENTS);
+    ck_assert_uint_gt(sent, LIMIT_WATCHER_WRITES);
     UNTIL(fake_watches(b.engine) == 0);
     while (client_read_chunk(fd, &a))
         buf_clear(&a.body);

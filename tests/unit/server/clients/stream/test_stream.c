@@ -33,18 +33,13 @@ struct tree {
     uint64_t modified[KEYS];
 };
 
-enum what { OPENED, EVENT, ENDED, CLOSED };
-
-struct post {
-    enum what what;
-    struct event *event;
-};
+enum what { OPENED, WOKEN, ENDED, CLOSED };
 
 struct engine {
     struct store *store;
     struct hub *hub;
     struct mail_queue watches;
-    struct post out[MAIL_MAX], box[MAIL_MAX]; /* of this turn; for the worker */
+    enum what out[MAIL_MAX], box[MAIL_MAX]; /* of this turn; for the worker */
     size_t n_out, n_box;
     uint64_t told;
     struct tree now, at[INDEXES];
@@ -56,7 +51,7 @@ struct client {
     struct engine *engine;
     struct shared_pins pins;
     struct watch_stream stream;
-    bool held, opened, leaving, fresh;
+    bool held, opened, leaving;
     uint64_t complete;
     struct tree copy;
     uint64_t index; /* it remembers */
@@ -87,10 +82,10 @@ struct store *engine_store(struct engine *e)
 
 /* ---- the engine ---- */
 
-static void post(struct engine *e, enum what what, struct event *event)
+static void post(struct engine *e, enum what what)
 {
     ck_assert_uint_lt(e->n_out, MAIL_MAX);
-    e->out[e->n_out++] = (struct post){what, event};
+    e->out[e->n_out++] = what;
 }
 
 static struct engine *engine_of(struct watch *w)
@@ -98,24 +93,24 @@ static struct engine *engine_of(struct watch *w)
     return ((struct client *)w->owner)->engine;
 }
 
-static void on_push(struct subscription *s, struct event *event)
+static void on_wake(struct subscription *s)
 {
-    post(engine_of(CP_CONTAINER_OF(s, struct watch, subscription)), EVENT, event_ref(event));
+    post(engine_of(CP_CONTAINER_OF(s, struct watch, subscription)), WOKEN);
 }
 
 static void on_opened(struct watch *w)
 {
-    post(engine_of(w), OPENED, NULL);
+    post(engine_of(w), OPENED);
 }
 
 static void on_ended(struct watch *w)
 {
-    post(engine_of(w), ENDED, NULL);
+    post(engine_of(w), ENDED);
 }
 
 static void on_closed(struct watch *w)
 {
-    post(engine_of(w), CLOSED, NULL);
+    post(engine_of(w), CLOSED);
 }
 
 /* One change; NULL when it is refused. */
@@ -169,11 +164,12 @@ static void turn(struct engine *e)
     if (draw(e, 200) == 0)
         install(e);
     struct watch_begin now = {.etcd_index = store_index(e->store)};
-    now.leaderless = draw(e, 100) == 0;
-    if (now.leaderless)
+    now.is_outage = draw(e, 100) == 0;
+    if (now.is_outage)
         watches_end(e->hub);
+    hub_wake(e->hub);
     (void)watches_serve(&e->watches, e->hub, &now);
-    memcpy(e->box + e->n_box, e->out, e->n_out * sizeof(struct post));
+    memcpy(e->box + e->n_box, e->out, e->n_out * sizeof(enum what));
     e->n_box += e->n_out;
     e->n_out = 0;
     e->told = now.etcd_index;
@@ -285,7 +281,7 @@ static void begin(struct client *c)
     }
     watch_stream_init(&c->stream, &spec, c->engine, &c->pins, 0);
     c->stream.watch.owner = c;
-    c->stream.watch.subscription.push = on_push;
+    c->stream.watch.subscription.wake = on_wake;
     c->stream.watch.opened = on_opened;
     c->stream.watch.ended = on_ended;
     c->stream.watch.closed = on_closed;
@@ -302,17 +298,16 @@ static void leave_unless_live(struct client *c)
     mail_queue_add(&c->engine->watches, &c->stream.watch.mail);
 }
 
-static void take_post(struct client *c, struct post *p)
+static void take_post(struct client *c, enum what what)
 {
-    switch (p->what) {
+    switch (what) {
     case OPENED:
         c->opened = true;
         c->held = c->stream.watch.code == V2_OK;
         watch_stream_opened(&c->stream);
-        c->fresh = c->stream.phase == WATCH_LIVE;
         break;
-    case EVENT:
-        watch_stream_event(&c->stream, p->event);
+    case WOKEN:
+        (void)watch_stream_woken(&c->stream);
         break;
     case ENDED:
         watch_stream_ended(&c->stream);
@@ -347,20 +342,18 @@ static void pass(struct client *c)
     if (e->reads_told_late)
         told = e->told;
     for (size_t i = 0; i < n; i++)
-        take_post(c, &e->box[i]);
-    memmove(e->box, e->box + n, (e->n_box - n) * sizeof(struct post));
+        take_post(c, e->box[i]);
+    memmove(e->box, e->box + n, (e->n_box - n) * sizeof(enum what));
     e->n_box -= n;
     c->complete = told;
-    if (c->fresh && c->stream.phase == WATCH_LIVE && c->stream.at < c->stream.watch.etcd_index)
-        c->stream.at = c->stream.watch.etcd_index;
-    c->fresh = false;
 
     for (unsigned lines = draw(e, 8); lines > 0 && c->stream.queue.n > 0; lines--) {
-        struct event *line = watch_queue_take(&c->stream.queue);
+        struct event *line = watch_stream_take(&c->stream);
         take_line(c, line);
         event_unref(line);
     }
-    if (c->stream.phase == WATCH_LIVE && c->stream.queue.n > 5 && draw(e, 3) == 0) {
+    leave_unless_live(c);
+    if (c->stream.phase == WATCH_LIVE && c->stream.queue.n > 0 && draw(e, 3) == 0) {
         watch_stream_fall_back(&c->stream);
         leave_unless_live(c);
     } else if (c->stream.queue.n == 0 && c->stream.phase == WATCH_LIVE && draw(e, 2) == 0) {
@@ -374,7 +367,7 @@ static void pass(struct client *c)
 static void end_or_revoke(struct client *c)
 {
     c->was_live = c->stream.phase == WATCH_LIVE;
-    if (draw(c->engine, 2) == 0)
+    if (draw(c->engine, 2) == 0 && !watch_stream_has_unread(&c->stream))
         watch_stream_end(&c->stream, c->complete);
     else
         watch_stream_revoke(&c->stream);
@@ -389,7 +382,7 @@ static void cut(struct client *c)
         leave_unless_live(c);
         turn(c->engine);
         for (size_t i = 0; i < c->engine->n_box; i++)
-            take_post(c, &c->engine->box[i]);
+            take_post(c, c->engine->box[i]);
         c->engine->n_box = 0;
     }
     watch_stream_stop(&c->stream);
@@ -412,6 +405,8 @@ static unsigned run(unsigned seed, bool reads_told_late)
     *e = (struct engine){.state = seed, .reads_told_late = reads_told_late};
     e->store = store_new();
     e->hub = hub_new(seed % 2 == 0 ? 20 : 700, 0, never_existed, NULL);
+    if (seed % 4 < 2) /* large turns leave a gap */
+        hub_limit_window(e->hub, 2000);
     c->engine = e;
     c->kind = seed;
     shared_pins_init(&c->pins);
@@ -468,39 +463,138 @@ static void put(struct engine *e, struct span path, struct span value)
     hub_show(e->hub);
 }
 
-/* Else the state would come for nothing, and once more. */
-TEST(a_shared_state_is_no_older_than_the_history)
+/* ---- scenes with a history of 20 events, and a large state at index 1 that others share ---- */
+
+enum { SECOND = 5 };
+
+static struct client *scene;
+static struct shared_pin *shared;
+
+static void begin_scene(void)
 {
     static char value[100000]; /* so much is not sent at once */
     struct engine *e = mem_zalloc(sizeof *e);
-    struct client *c = mem_zalloc(sizeof *c);
-    c->engine = e;
+    scene = mem_zalloc(sizeof *scene);
+    scene->engine = e;
     e->store = store_new();
     e->hub = hub_new(20, 0, never_existed, NULL);
-    shared_pins_init(&c->pins);
+    shared_pins_init(&scene->pins);
     memset(value, 'v', sizeof value);
     put(e, SPAN("/a"), span_make(value, sizeof value));
-    struct shared_pin *old = shared_pin_take(&c->pins, e->store, 0, 5, 0);
-    for (unsigned i = 0; i < 30; i++)
-        put(e, SPAN("/b/c"), SPAN("v"));
-    begin(c);
-    uint64_t index = 0;
-    while (c->stream.phase != WATCH_CATCH_UP || c->stream.queue.n > 0) {
-        if (c->stream.queue.n == 0)
-            ck_assert_int_eq(watch_stream_next(&c->stream, 5), WATCH_HAS_LINES);
-        struct event *line = watch_queue_take(&c->stream.queue);
-        index = line->index;
-        event_unref(line);
-    }
-    ck_assert_uint_eq(index, store_index(e->store));
-    watch_stream_stop(&c->stream);
-    watch_stream_fini(&c->stream);
-    shared_pin_release(&c->pins, e->store, old);
-    shared_pins_fini(&c->pins);
+    shared = shared_pin_take(&scene->pins, e->store, 0, SECOND, 0);
+}
+
+static void end_scene(void)
+{
+    struct engine *e = scene->engine;
+    cut(scene);
+    shared_pin_release(&scene->pins, e->store, shared);
+    shared_pins_fini(&scene->pins);
     hub_free(e->hub);
     store_free(e->store);
     mem_free(e);
-    mem_free(c);
+    mem_free(scene);
+}
+
+static void write_up_to(uint64_t index)
+{
+    while (store_index(scene->engine->store) < index)
+        put(scene->engine, SPAN("/b/c"), SPAN("v"));
+}
+
+/* A turn without writes, and its mail. */
+static void serve(void)
+{
+    struct engine *e = scene->engine;
+    const struct watch_begin now = {.etcd_index = store_index(e->store)};
+    leave_unless_live(scene);
+    hub_wake(e->hub);
+    (void)watches_serve(&e->watches, e->hub, &now);
+    for (size_t i = 0; i < e->n_out; i++)
+        take_post(scene, e->out[i]);
+    e->n_out = 0;
+}
+
+/* The next line that is no part of a state. */
+static void expect(const char *action, uint64_t index)
+{
+    for (unsigned step = 0; step < 100; step++) {
+        serve();
+        if (scene->stream.queue.n == 0 && watch_stream_next(&scene->stream, SECOND) == WATCH_ASKS)
+            ask(scene);
+        if (scene->stream.queue.n == 0)
+            continue;
+        struct event *line = watch_stream_take(&scene->stream);
+        struct span name = span_from(event_json(line), strlen("{\"action\":\""));
+        bool is_state = span_starts(name, SPAN("get"));
+        ck_assert_msg(is_state || (span_starts(name, span_of(action)) && line->index == index),
+                      "%.5s %u instead of %s %u", name.ptr, (unsigned)line->index, action,
+                      (unsigned)index);
+        event_unref(line);
+        if (!is_state)
+            return;
+    }
+    ck_abort_msg("no line instead of %s", action);
+}
+
+static void request_at(uint64_t index)
+{
+    write_up_to(index);
+    begin(scene);
+    scene->stream.spec.sync_from = index;
+    expect("reset", 0);
+}
+
+/* Else the state would come for nothing, and once more. */
+TEST(a_shared_state_is_no_older_than_the_history, .times = 2, .setup = begin_scene,
+     .teardown = end_scene)
+{
+    request_at(_i == 0 ? 21 : 22);
+    expect(_i == 0 ? "set" : "sync", _i == 0 ? 2 : 22);
+}
+
+TEST(the_first_sync_follows_the_events_up_to_the_request, .times = 2, .setup = begin_scene,
+     .teardown = end_scene)
+{
+    request_at(2);
+    write_up_to(3);
+    expect("set", 2);
+    if (_i == 1)
+        watch_stream_fall_back(&scene->stream);
+    expect("sync", 2);
+    expect("set", 3);
+}
+
+TEST(a_slow_client_gets_its_sync_with_the_second_state, .setup = begin_scene, .teardown = end_scene)
+{
+    request_at(3);
+    write_up_to(22);
+    expect("reset", 0);
+    write_up_to(50);
+    expect("sync", 22);
+}
+
+/* The worker has found the events in the history, but they leave it before the engine looks. */
+TEST(the_history_moves_on_while_the_engine_is_asked, .times = 2, .setup = begin_scene,
+     .teardown = end_scene)
+{
+    scene->index = 1;
+    begin(scene);
+    ck_assert_int_eq(watch_stream_next(&scene->stream, SECOND), WATCH_ASKS);
+    ask(scene);
+    write_up_to(_i == 0 ? 21 : 22);
+    expect(_i == 0 ? "set" : "reset", _i == 0 ? 2 : 0);
+}
+
+TEST(the_history_fills_a_gap_in_the_feed, .setup = begin_scene, .teardown = end_scene)
+{
+    request_at(2);
+    expect("set", 2);
+    expect("sync", 2);
+    hub_limit_window(scene->engine->hub, 500);
+    write_up_to(20);
+    for (uint64_t index = 3; index <= 20; index++)
+        expect("set", index);
 }
 
 /* A wait on /v2/keys for one event, which brings the end of the body with it. */
