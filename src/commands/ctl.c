@@ -161,6 +161,9 @@ static int run_command(struct session *s, const struct ctl_command *group,
         fflush(stdout);
         if (status != EXIT_FINE && s->client.last_status == 401)
             session_explain_denial(s);
+        /* Higher statuses are results, such as a wait that is over. */
+        if (status != EXIT_FINE && status <= EXIT_SERVER && s->client.advice != NULL)
+            fprintf(stderr, "%s\n", s->client.advice);
     }
     buf_fini(&why);
     opts_fini(&o);

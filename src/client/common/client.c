@@ -248,6 +248,8 @@ static void add_failure(const struct client *c, const struct endpoint *to, struc
     if (slashes != NULL && strstr(cause, slashes + 2) == NULL)
         buf_printf(&all->text, " (%s)", to->text);
     buf_clear(&all->detail);
+    if (c->advice != NULL)
+        return;
     buf_printf(&all->detail, "%s",
                fail_is_unanswered(all)
                    ? "Is the server running? Start one with `copse serve`, or name yours with "
@@ -275,7 +277,7 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
         rc = follow(c, to, r, out, f);
     if (!f->final && client_check_cluster(c, to->text, out, f) != 0)
         return ERR_NET;
-    return rc != 0 ? rc : refusal_of_member(to->text, out, f);
+    return rc != 0 ? rc : refusal_of_member(to->text, out, c->is_etcdctl, f);
 }
 
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,
@@ -294,7 +296,7 @@ static int take_response(struct client *c, const struct http_reply *reply, struc
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
     show_warning(&reply->warning);
     client_name_refused_user(c, reply, f);
-    return refusal_of_request(reply, f);
+    return refusal_of_request(reply, c->is_etcdctl, f);
 }
 
 /* Whether a new connection to the same endpoint is worth trying. A short command has made its
@@ -314,6 +316,7 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
 
     buf_lit(&all.text, "client: etcd cluster is unavailable or misconfigured");
     c->last_status = 0;
+    c->advice = NULL;
     for (size_t i = 0; i < turns; i++) {
         size_t at = (c->pinned + i) % count;
 
@@ -321,6 +324,9 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
 
         int rc = ask_endpoint(c, &c->endpoints.items[at], r, out, f);
 
+        if (rc == 0) /* the failures of other endpoints no longer matter */
+            c->advice = NULL;
+        client_note_advice(c, r, out, f);
         *pause_ms = num_max(rc == 0 ? 0 : *pause_ms, refusal_pause_ms(out, c->is_lasting));
         if (rc == 0) {
             c->pinned = at;

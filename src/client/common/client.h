@@ -30,6 +30,7 @@ struct client {
     char *user, *password;     /* or NULL */
     const char *password_file; /* where the password is from; or NULL */
     struct buf lacks;          /* the right that the last request lacked, if the server has said */
+    const char *advice;        /* about the failure of the last request; or NULL */
     bool has_deadline;
     uint64_t deadline_ns;
     uint64_t limit_ns; /* no request goes on after it, whatever the clock says; 0: no limit */
@@ -78,6 +79,11 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
  * look for one itself, because it is not repeated after an error. client_do does this before a
  * write. */
 void client_find_live(struct client *c);
+
+/* Sets `advice`, unless it is set, if the cause of this failed exchange is known. The advice is
+ * printed when the command has failed. client_do does this itself. */
+void client_note_advice(struct client *c, const struct client_request *r,
+                        const struct http_reply *reply, const struct fail *f);
 
 /* If the response refuses the password, names the user in `f->lack`. client_do does this itself. */
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,

@@ -21,6 +21,18 @@ static const char *status_words(int status)
     return i < CP_COUNT(words) && words[i] != NULL ? words[i] : "";
 }
 
+bool refusal_is_crowded(const struct http_reply *reply)
+{
+    return reply->status == 503 &&
+           span_eq(buf_as_span(&reply->body), SPAN("too many connections\n"));
+}
+
+bool refusal_wants_https(const struct http_reply *reply)
+{
+    return reply->status == 400 &&
+           span_starts(buf_as_span(&reply->body), SPAN("Client sent an HTTP request to an HTTPS"));
+}
+
 bool refusal_is_own_503(const struct http_reply *reply)
 {
     /* Gateways send a `message` too, so without a cluster id only these count. */
@@ -37,7 +49,7 @@ bool refusal_is_own_503(const struct http_reply *reply)
     uint64_t code = reply_code(reply);
 
     if (code == V2_RAFT_INTERNAL || code == V2_UNAUTHORIZED || code == V2_NOT_SUPPORTED ||
-        span_eq(buf_as_span(&reply->body), SPAN("too many connections\n")))
+        refusal_is_crowded(reply))
         return true;
 
     struct buf reason = {0};
@@ -122,13 +134,16 @@ static void describe_refusal(struct buf *out, const char *endpoint, const struct
         buf_printf(out, "returns server error [%s]", status_words(reply->status));
 }
 
-int refusal_of_member(const char *endpoint, const struct http_reply *reply, struct fail *f)
+int refusal_of_member(const char *endpoint, const struct http_reply *reply, bool is_etcdctl,
+                      struct fail *f)
 {
     struct buf reason = {0};
 
     if (reply->status / 100 != 5 || is_refusal_of_all(reply))
         return 0;
     reply_reason(reply, &reason);
+    if (refusal_is_crowded(reply) && !is_etcdctl)
+        buf_lit(&reason, "too many connections");
     describe_refusal(&f->text, endpoint, reply, buf_as_span(&reason));
     judge_refusal(reply, buf_as_span(&reason), f);
     buf_fini(&reason);
@@ -165,8 +180,13 @@ static int refuse_page(const struct http_reply *reply, struct fail *f)
     return ERR_NET;
 }
 
-int refusal_of_request(const struct http_reply *reply, struct fail *f)
+int refusal_of_request(const struct http_reply *reply, bool is_etcdctl, struct fail *f)
 {
+    if (refusal_wants_https(reply) && !is_etcdctl) {
+        buf_lit(&f->text, "client: the server expects https, not http");
+        return ERR_NET;
+    }
+
     int rc = refuse_long_url(reply, f);
 
     return rc != 0 ? rc : refuse_page(reply, f);

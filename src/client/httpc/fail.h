@@ -16,11 +16,21 @@ enum fail_cause {
     FAIL_WOKEN,   /* by the descriptor of http_wake_on */
 };
 
+/* Why the client has not got a TLS connection that it trusts. */
+enum fail_tls {
+    FAIL_TLS_FINE,
+    FAIL_TLS_UNKNOWN_CA,
+    FAIL_TLS_OTHER_NAME,
+    FAIL_TLS_OUT_OF_DATE,
+    FAIL_TLS_HANDSHAKE,
+};
+
 struct fail {
     struct buf text; /* the error as one message; may hold line ends */
     struct buf
         detail;      /* printed behind it by key commands when every endpoint failed; else empty */
     enum fail_cause cause;
+    enum fail_tls tls;
     bool connection; /* no server was reached, or the connection broke, or time ran out */
     bool sent;       /* the server may have carried out the request, or may still do so */
     bool final;      /* no other endpoint can do better, or there is no time left for it */

@@ -25,7 +25,7 @@ static void add_host(struct buf *b, const char *url)
 
 /* Why the server's certificate is not taken. libcurl hands out the status that GnuTLS gives; over
  * OpenSSL its own words tell. */
-static void add_distrust(struct http_transfer *t, struct buf *b, const char *url)
+static enum fail_tls add_distrust(struct http_transfer *t, struct buf *b, const char *url)
 {
     long status = 0;
 
@@ -37,15 +37,18 @@ static void add_distrust(struct http_transfer *t, struct buf *b, const char *url
                    t->http->tls.server_name);
         if (t->http->tls.server_name[0] == '\0')
             add_host(b, url);
-    } else if (tls_files_out_of_date((unsigned)status) || strstr(t->words, "expired") != NULL ||
-               strstr(t->words, "not yet valid") != NULL) {
+        return FAIL_TLS_OTHER_NAME;
+    }
+    if (tls_files_out_of_date((unsigned)status) || strstr(t->words, "expired") != NULL ||
+        strstr(t->words, "not yet valid") != NULL) {
         buf_lit(b, "x509: certificate has expired or is not yet valid: current time ");
         jsonw_utc(b, clock_wall_ns(&clock_system), 0);
-    } else {
-        buf_lit(b, "x509: certificate signed by unknown authority");
-        if (t->http->tls.ca_file[0] == '\0')
-            authorities_explain(b);
+        return FAIL_TLS_OUT_OF_DATE;
     }
+    buf_lit(b, "x509: certificate signed by unknown authority");
+    if (t->http->tls.ca_file[0] == '\0')
+        authorities_explain(b);
+    return FAIL_TLS_UNKNOWN_CA;
 }
 
 /* "read tcp 127.0.0.1:4->127.0.0.1:5: read: connection reset by peer" */
@@ -130,9 +133,10 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
         break;
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE: /* no certificate in it */
-        add_distrust(t, &f->text, call->url);
+        f->tls = add_distrust(t, &f->text, call->url);
         break;
     default:
+        f->tls = rc == CURLE_SSL_CONNECT_ERROR ? FAIL_TLS_HANDSHAKE : FAIL_TLS_FINE;
         buf_printf(&f->text, "%s", t->words[0] != '\0' ? t->words : curl_easy_strerror(rc));
         break;
     }
