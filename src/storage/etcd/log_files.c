@@ -129,6 +129,8 @@ int log_files_take(struct log_files *log, const struct mapped_file *file, const 
     if (!is_last || has_more_records(file, at))
         return err_set(e, ERR_CORRUPT, "damaged at offset %zu", at);
     etcd_note(conf, "%s: the last write, at offset %zu, is incomplete and was ignored", path, at);
+    etcd_note(conf, "unless etcd is running or has crashed, that is damage, and the write may have "
+                    "been acknowledged");
     return 0;
 }
 

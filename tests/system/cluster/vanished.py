@@ -55,6 +55,9 @@ def test_an_older_segment_counts_too():
             m.put("/k", "x" * 500000)
         os.remove(min(glob.glob(m.data + "/member/wal/*.wal")))
         refuses_writes(m)
+        assert m.stop() == 0
+        records = [line for line in copse("dump", "--log", m.data)[1].split("\n") if '"record"' in line]
+        assert '"record":"entry"' in records[-1], "the stop has sealed a log that is gone"
 
 
 def test_a_full_segment_does_not_end_the_member():
