@@ -68,9 +68,11 @@ static void ui_handle(const struct api_call *call, struct api_result *out)
     api_fixed(&out->reply, 404, API_TYPE_TEXT_NOSNIFF, SPAN("404 page not found\n"));
 }
 
-static void add_read_patterns(struct buf *list, const struct role *role)
+static void add_role_patterns(struct buf *list, const struct role *role, bool writes)
 {
-    struct texts patterns = role != NULL ? role->read : (struct texts){0};
+    if (role == NULL)
+        return;
+    struct texts patterns = writes ? role->write : role->read;
     struct span pattern;
     while (texts_next(&patterns, &pattern)) {
         api_json_comma(list);
@@ -78,28 +80,44 @@ static void add_read_patterns(struct buf *list, const struct role *role)
     }
 }
 
-/* Tells callers their own patterns for reading, so that the page can lead them there. */
-static void rights_handle(const struct api_call *call, struct api_result *out)
+static bool may_do_all(const struct api_call *call)
 {
-    if (!api_identify(call, out))
-        return;
-    const struct version *version = view_version(call->view);
-    const struct accounts *accounts = version_accounts(version);
+    return api_may(call, &(struct grant_ask){.need = GRANT_ROOT});
+}
+
+static void add_patterns(struct buf *body, const struct api_call *call, bool writes)
+{
+    const struct accounts *accounts = version_accounts(view_version(call->view));
     const struct caller *caller = &call->view->caller;
-    struct buf *body = &out->reply.body;
-    buf_lit(body, "{\"read\":[");
-    if (api_may(call, &(struct grant_ask){.need = GRANT_ROOT})) {
+    buf_printf(body, "\"%s\":[", writes ? "write" : "read");
+    if (may_do_all(call)) {
         buf_lit(body, "\"/*\"");
     } else if (caller->kind == CALLER_USER) {
         bool is_root;
         struct texts roles = user_roles(accounts_user(accounts, caller->user), &is_root);
         for (struct span name; texts_next(&roles, &name);)
-            add_read_patterns(body, accounts_role(accounts, name));
+            add_role_patterns(body, accounts_role(accounts, name), writes);
     } else {
-        add_read_patterns(body, accounts_role(accounts, ACCOUNT_GUEST));
+        add_role_patterns(body, accounts_role(accounts, ACCOUNT_GUEST), writes);
     }
-    buf_lit(body, "],\"index\":");
-    buf_u64(body, version_index(version));
+    buf_lit(body, "],");
+}
+
+/* Tells callers what they may read, so that the page can lead them there. With ?write, it also
+ * tells what they may change, so that the page offers nothing else. */
+static void rights_handle(const struct api_call *call, struct api_result *out)
+{
+    if (!api_identify(call, out))
+        return;
+    struct buf *body = &out->reply.body;
+    buf_char(body, '{');
+    add_patterns(body, call, false);
+    if (span_eq(call->query, SPAN("write"))) {
+        add_patterns(body, call, true);
+        buf_printf(body, "\"root\":%s,", may_do_all(call) ? "true" : "false");
+    }
+    buf_lit(body, "\"index\":");
+    buf_u64(body, version_index(view_version(call->view)));
     buf_lit(body, "}\n");
     out->reply.status = 200;
     out->reply.type = API_TYPE_JSON;

@@ -112,7 +112,7 @@ def test_a_mistake_is_restored():
                 put(server, "/app/n", "count %d." % n)
             put(server, "/app/conf", "a\nport 8080\nb\nc\nd\n")
             server.ask("DELETE", "/v2/keys/app/db?recursive=true")
-            page.wait_text("· annUndo this changeRestore the state after itdelete /app/db/ (1 key)")
+            page.wait_text("· annUndo this changeGo back to this versiondelete /app/db/ (1 key)")
             page.wait_text("- port 80\n+ port 8080\n+ d\n")
             look_at(page, "history")
             page.run("document.querySelector('button.older').click()")

@@ -119,7 +119,7 @@ def test_nothing_is_overwritten_unseen():
             long = "x" * 100001
             put(server, "/k", long)
             two.press("Enter", CTRL)
-            two.wait_text("There is such a key.")
+            two.wait_text("This key already exists.")
             put(server, "/k", long + "more")  # behind what the page shows
             two.press("Enter", CTRL)
             two.wait_text("Somebody changed this key")

@@ -204,7 +204,7 @@ def test_failures_are_shown():
             page.wait("document.getElementById('keys').getBoundingClientRect().bottom"
                       " <= document.getElementById('bar').getBoundingClientRect().top", "the message covers nothing")
             m.kill()
-            page.wait_text("No answer from this server.")
+            page.wait_text("No response from this server.")
             page.wait("document.querySelector('.error #count')?.textContent === 'unknown'")
             group.start()
             m.insist("/k", "2")
@@ -271,7 +271,7 @@ def test_users_sign_in_without_a_leader():
         for other in others:
             other.kill()
         with Tab(m, expected=("status of 4", "status of 5")) as page:
-            page.wait_text("This server wants to know who you are.")
+            page.wait_text("Log in to this server.")
             sign_in(page, "root", "pw")
             page.wait_text("a/")
 
@@ -288,7 +288,7 @@ def test_users_see_what_they_may():
             status, answer = server.ask("PUT", "/v2/auth/" + path, body and json.dumps(body), root)
             assert status in (200, 201), (path, status, answer)
         with Tab(server) as page:
-            page.wait_text("This server wants to know who you are.")
+            page.wait_text("Log in to this server.")
             assert page.run("document.querySelectorAll('dialog').length") == 1
             page.press("Escape")
             page.wait_text("Guests may not read /.")
@@ -316,15 +316,16 @@ def test_users_see_what_they_may():
             page.wait("document.querySelector('pre')?.textContent.startsWith('Maintenance')")
             go(page, "/app/config")
             page.wait_text('"host": "10.0.0.7"')
-            page.click("button.danger")
-            page.wait("!!document.querySelector('dialog')")
-            page.press("Enter")
+            go(page, "new")
+            page.wait("document.activeElement.value === '/app/'")
+            page.type("more")
+            page.click("button.main")
             page.wait_text("alice may not do this.")
             sign_in(page, "root", "pw")
-            page.wait_text("There is no such key any more.")
+            page.wait("location.hash === '#/app/more'")
             assert not page.run("document.cookie + JSON.stringify({...localStorage, ...sessionStorage})").strip("{}")
         with Tab(server, "#/app/motd") as page:  # a link
-            page.wait_text("This server wants to know who you are.")
+            page.wait_text("Log in to this server.")
             sign_in(page, "alice", "päss")
             page.wait("document.querySelector('pre')?.textContent.startsWith('Maintenance') && !document.querySelector('dialog')")
         assert server.read("/ui/rights")["read"] == [] and server.ask("GET", "/ui/rights", user="alice:wrong").status == 401

@@ -90,7 +90,7 @@ export async function request(path, {quiet, ...options} = {}) {
 		response = await fetch('..' + path, {cache: 'no-store', ...options, headers: {...authorization && {authorization}, ...options.headers}});
 	} catch (error) {
 		session.lost ||= error.name !== 'AbortError';
-		if (options.method) throw Object.assign(new Error(`No answer from this server. ${UNCERTAIN}`), {isUncertain: true});
+		if (options.method) throw Object.assign(new Error(`No response from this server. ${UNCERTAIN}`), {isUncertain: true});
 		throw error;
 	}
 	Object.assign(session, {lost: false, answered: new Date()});
@@ -146,12 +146,12 @@ export const isSame = (now, seen) => now?.value === seen?.value && (!now || now.
 let asking = null;
 
 /* One dialog for all requests. STATE: what to say of the user who is signed in. */
-export function signIn(state = 'may not do this. Sign in as somebody who may.') {
+export function signIn(state = 'may not do this. Log in as a user who has the permission.') {
 	const who = byId('who'), user = el('input', {placeholder: 'User', autocomplete: 'username', required: true});
 	const password = el('input', {placeholder: 'Password', autocomplete: 'current-password', type: 'password'});
-	who.textContent ||= 'Sign in'; // for those who cancel
-	const text = session.user ? `${session.user} ${state}` : 'This server wants to know who you are.';
-	asking ??= ask(text, el('button.main', 'Sign in'), async () => {
+	who.textContent ||= 'Log in'; // for those who cancel
+	const text = session.user ? `${session.user} ${state}` : 'Log in to this server.';
+	asking ??= ask(text, el('button.main', 'Log in'), async () => {
 		const pair = new TextEncoder().encode(`${user.value}:${password.value}`);
 		const authorization = `Basic ${btoa(String.fromCharCode(...pair))}`;
 		const response = await request('/v2/leases', {quiet: true, headers: {authorization}}); // every user may read this

@@ -1,11 +1,28 @@
 /* The editor of a value. It never overwrites a change that the user has not seen. */
 import {WAITING, address, ask, el, isSame, json, readValue} from './base.js';
 import {jsonWarning} from './json_text.js';
+import {pullersSection} from './rollout.js';
 import {find, readFacts, receive, secondsLeft} from './tree.js';
 
 /* A text area turns every line end into LF. That can be undone only if all were CRLF. */
 const hasOnlyCrlf = value => value.includes('\r\n') && !/\r(?!\n)|(?<!\r)\n/.test(value);
 export const isEditable = value => !value.includes('\ufffd') && (!value.includes('\r') || hasOnlyCrlf(value));
+
+/* Puts line numbers beside the text area. A wrapped line would shift the lines below it from their numbers, so only a single line wraps. */
+function withLineNumbers(text) {
+	const numbers = el('div.numbers', {ariaHidden: true});
+	let drawn = 0;
+	const draw = () => {
+		const lines = text.value.split('\n').length;
+		if (lines !== drawn) numbers.textContent = Array.from({length: lines}, (_, i) => i + 1).join('\n');
+		drawn = lines;
+		text.classList.toggle('lines', lines > 1);
+	};
+	text.oninput = draw;
+	text.onscroll = () => { numbers.scrollTop = text.scrollTop; };
+	draw();
+	return el('div.numbered', numbers, text);
+}
 
 /* SEEN is the value as it was shown. Without it, KEY is the directory for a new key. CLOSE gets the key if it was saved. */
 export function newEditor(key, seen, close) {
@@ -15,12 +32,13 @@ export function newEditor(key, seen, close) {
 	const ttl = el('input', {type: 'number', min: 1, placeholder: 'never', oninput: () => { hasNewTtl = true; }});
 	const notice = el('p.ttl', {role: 'alert'}), theirs = el('pre');
 	const saveButton = el('button.main', {title: 'Ctrl+Enter', onclick: save}, 'Save');
-	const element = el('div', el('h1', isNew ? 'New key' : key), isNew && name,
-		isNew && el('p.hint', 'A name that ends with / makes a directory.'), notice,
-		el('div.sides', el('h2', 'On the server'), theirs, el('h2', 'Yours'), text),
+	const element = el('div.editor', el('h1', isNew ? 'New key' : key), isNew ? name : pullersSection(key, true),
+		isNew && el('p.hint', 'A name that ends with / creates a directory.'), notice,
+		el('div.sides', el('h2', 'On the server'), theirs, el('h2', 'Yours'), withLineNumbers(text)),
 		el('div.line', saveButton, el('button', {title: 'Esc', onclick: cancel}, 'Cancel'), el('label', 'Expires in', ttl, 's')));
 	const editor = {element, field: isNew ? name : text, hasChanged: false};
 	let hasNewTtl = false;
+	if (text.value.includes('\n')) text.setSelectionRange(0, 0); // a file opens at its top
 	if (!isNew && expires) ttl.value = secondsLeft({expires});
 	element.oninput = () => { editor.hasChanged = true; };
 	element.onkeydown = event => {
@@ -75,8 +93,8 @@ export function newEditor(key, seen, close) {
 	}
 
 	function compare(now) {
-		const [done, effect] = now ? ['changed', 'replaces what is on the left'] : ['deleted', 'creates it again'];
-		notice.textContent = `${seen ? `Somebody ${done} this key while you were editing` : 'There is such a key'}. Saving now ${effect}.`;
+		const [done, effect] = now ? ['changed', 'replaces the value on the server'] : ['deleted', 'creates it again'];
+		notice.textContent = `${seen ? `Somebody ${done} this key while you were editing` : 'This key already exists'}. Saving now ${effect}.`;
 		theirs.textContent = now?.value;
 		element.classList.toggle('conflict', now);
 		seen = now;

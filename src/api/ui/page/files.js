@@ -1,6 +1,7 @@
 /* Values as files: download and upload. */
 import {address, ask, el, isSame, readText, readValue, request, size} from './base.js';
 import {jsonWarning} from './json_text.js';
+import {mayWrite, mayWriteInside} from './rights.js';
 import {readFacts} from './tree.js';
 
 const FILE_BYTES_MAX = 10 << 20;
@@ -22,7 +23,7 @@ export function downloadButton(node) {
 async function put(key, file, seen) {
 	if (file.size > FILE_BYTES_MAX) throw new Error(`A value can have ${size(FILE_BYTES_MAX)} at most.`);
 	const now = await readValue(key), {ttl} = await readFacts(key) ?? {};
-	if (!isSame(now, seen)) throw new Error(seen ? 'Somebody has changed this key. Look at it again first.' : 'There is such a key.');
+	if (!isSame(now, seen)) throw new Error(seen ? 'Somebody has changed this key. Look at it again first.' : 'This key already exists.');
 	const query = new URLSearchParams({...now ? {prevIndex: now.index} : {prevExist: false}, ...ttl && {ttl}});
 	/* With this type, a member that does not know raw refuses, instead of storing nothing. */
 	await readText(await request(`${address(key)}?raw&${query}`, {method: 'PUT', body: file, headers: {'Content-Type': '/'}}));
@@ -41,6 +42,7 @@ async function upload(key, file, seen) {
 
 /* SEEN is the value that the file replaces. Without it, KEY is a directory and ends with a slash. */
 export function uploadButton(key, seen) {
+	if (!(seen ? mayWrite : mayWriteInside)(key)) return false;
 	const chooser = el('input', {type: 'file', hidden: true});
 	chooser.onchange = () => {
 		const [file] = chooser.files;

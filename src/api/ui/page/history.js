@@ -1,6 +1,7 @@
 /* The changes of a key or directory, and the way back. */
 import {address, ask, count, duration, el, json, refreshedSection, size} from './base.js';
 import {lineDiff} from './line_diff.js';
+import {mayWriteInside, rights} from './rights.js';
 import {isWithin} from './tree.js';
 
 const PAGE_CHANGES = 20;
@@ -46,7 +47,7 @@ async function rollBack(key, query, question, verb) {
 		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
 		el('div.plan', ...shown.map(drawEffect)),
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
-		el('p.hint', plan.skipped > 0 && `Left alone because of a ttl or a lease: ${plan.skipped}`),
+		el('p.hint', plan.skipped > 0 && `Left alone because of a TTL or a lease: ${plan.skipped}`),
 		el('p.ttl', plan.remaining > 0 && `This is too much for one transaction. Use copse rollback --in-steps --to ${plan.to ?? 'INDEX'}.`), message);
 }
 
@@ -70,8 +71,10 @@ function drawTransaction(key, rules, changes, isCut) {
 	};
 	const element = el('div.transaction',
 		el('div.line', el('span.hint', origin(newest, last)),
-			button('undo', 'Undo this change', () => rollBack(scope, `change=${last}`, `Undo change ${last} in ${scope}, and keep later changes?`, 'Undo')),
-			button('restore', 'Restore the state after it', () => rollBack(scope, `to=${last}`, `Restore ${scope} to what it was after change ${last}?`, 'Restore'))),
+			mayWriteInside(scope) && button('undo', 'Undo this change',
+				() => rollBack(scope, `change=${last}`, `Undo change ${last} in ${scope}, and keep later changes?`, 'Undo')),
+			mayWriteInside(scope) && button('restore', 'Go back to this version',
+				() => rollBack(scope, `to=${last}`, `Restore ${scope} to what it was after change ${last}?`, 'Restore'))),
 		el('p.message', newest.message), failure,
 		isCut && indexOf(changes.at(-1)) > newest.txn && button('rest', 'More keys of this change', readOn), ...changes.toReversed().map(drawEffect));
 	return element;
@@ -90,7 +93,7 @@ function offerRule(directory, done) {
 	const keep = () => ask(`For how many days should ${directory} keep its history? Deleted values stay readable that long.`,
 		el('button.main', 'Keep'), () => json(`${historyOf(directory)}?age=${days.value * 86400}`, {method: 'PUT'}).then(done), days);
 	return [el('p.hint', 'No history is kept here, so a mistake cannot be undone.'),
-		el('button.keep', {onclick: keep}, `Keep the history of ${directory}`)];
+		rights.root ? el('button.keep', {onclick: keep}, `Keep the history of ${directory}`) : ''];
 }
 
 /* DIRECTORY is the one for which a rule is offered. */

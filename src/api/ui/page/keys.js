@@ -69,6 +69,7 @@ function drawTree() {
 	rows = listRows(wantedName());
 	const first = Math.max(Math.floor(tree.scrollTop / ROW_HEIGHT) - 5, 0);
 	const inSight = rows.slice(first, first + rowsInSight() + 11);
+	byId('new-key').hidden = !top.children || rights.write.length === 0;
 	box.classList.toggle('read', Boolean(top.children));
 	box.style.height = `${rows.length * ROW_HEIGHT}px`;
 	box.style.paddingTop = `${first * ROW_HEIGHT}px`;
@@ -120,7 +121,8 @@ filter.oninput = async () => {
 async function drawPanel() {
 	if (document.hidden) return;
 	const node = find(key), editor = editors.get(key);
-	const state = editor ? `editing ${key}` : [key, node?.modified, node?.removed, top.children?.size === 0, session.user, rights.read].join();
+	const state = editor ? `editing ${key}`
+		: [key, node?.modified, node?.removed, top.children?.size === 0, session.user, rights.read, rights.write, rights.root].join();
 	if (state === drawn || !key || !top.children) return;
 	drawn = state;
 	const content = editor?.element ?? await describe(key, node, edit).catch(error => {

@@ -4,12 +4,13 @@ import {isEditable} from './editor.js';
 import {downloadButton, uploadButton} from './files.js';
 import {historySection} from './history.js';
 import {indentJson} from './json_text.js';
-import {readable, roots} from './rights.js';
+import {mayWrite, mayWriteInside, readable, rights, roots} from './rights.js';
 import {pullersSection, rolloutSection} from './rollout.js';
 import {parentOf, readFacts, receive, timeLeft, top, withSlash} from './tree.js';
 import {valuesSection} from './values.js';
 
-const SHORTCUTS = '↑ and ↓ move, → and ← open and close. Enter edits, Delete deletes, n makes a key, / filters, and 1 to 4 change the screen.';
+const SHORTCUTS = '↑ and ↓ move, → and ← open and close, / filters, and 1 to 4 change the screen.';
+const WRITE_SHORTCUTS = ' Enter edits, Delete deletes, and n creates a key.';
 
 export const expiry = node => (node?.expires ? el('span.ttl', ` · expires in ${timeLeft(node)}`) : '');
 
@@ -30,11 +31,12 @@ async function deleteNode(node, seen) {
 		if (keys && name.value !== node.name) throw new Error(`This is not ${node.name}.`);
 		const now = seen && await readValue(node.key);
 		if (!isSame(now, seen)) throw new Error('Somebody has changed this key. Look at it again first.');
-		receive(await json(`${address(node.key)}?${now ? `prevIndex=${now.index}` : 'recursive=true'}`, {method: 'DELETE'}));
+		receive(await json(`${address(node.isDir ? withSlash(node) : node.key)}?${now ? `prevIndex=${now.index}` : 'recursive=true'}`, {method: 'DELETE'}));
 	}, name);
 }
 
-const deleteButton = (node, seen) => el('button.danger', {onclick: () => deleteNode(node, seen)}, 'Delete');
+const deleteButton = (node, seen) => (node.isDir ? mayWriteInside : mayWrite)(node.key) &&
+	el('button.danger', {onclick: () => deleteNode(node, seen)}, 'Delete');
 
 async function describeValue(node, edit) {
 	const seen = node.value === undefined ? await readValue(node.key) ?? {value: ''}
@@ -42,19 +44,20 @@ async function describeValue(node, edit) {
 	const {value, whole, index, size = 0} = seen, isText = whole && isEditable(value);
 	return [el('h1', node.key),
 		el('p.hint', `created ${node.created} · modified ${index} · ${count(size, 'byte')}`, expiry(node)),
-		el('pre', {tabIndex: 0}, whole ? indentJson(value) : value),
-		el('p.hint', !whole ? 'This is only the beginning.' : !isText && 'This is binary or has mixed line ends. Editing would damage it.'),
-		el('div.line', isText && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
+		el('pre.value', {tabIndex: 0}, whole ? indentJson(value) : value),
+		el('p.hint', !whole ? 'Only the beginning is shown. Download the value to see all of it.' : !isText && 'This is binary or has mixed line ends. Editing would damage it.'),
+		el('div.line', isText && mayWrite(node.key) && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
 			isText && el('button', {onclick: event => copy(value, event.target)}, 'Copy'),
 			downloadButton(node), uploadButton(node.key, seen), deleteButton(node, seen)), pullersSection(node.key)];
 }
 
 async function describeNode(key, node, edit) {
 	if (top.children.size === 0 && readable('/')) {
-		return [el('h1', 'No keys yet'), el('p.hint', 'Press n to make the first one, or type:'),
+		if (!mayWriteInside('/')) return [el('h1', 'No keys yet')];
+		return [el('h1', 'No keys yet'), el('p.hint', 'Press n to create the first one, or type:'),
 			el('pre', `curl ${new URL('../v2/keys/hello', location)} -X PUT -d value=world`), uploadButton('/')];
 	}
-	if (node === top) return [el('p.hint', `Choose a key to see its value. ${SHORTCUTS}`), uploadButton('/')];
+	if (node === top) return [el('p.hint', `Choose a key to see its value. ${SHORTCUTS}`, rights.write.length > 0 && WRITE_SHORTCUTS), uploadButton('/')];
 	if (!node || node.removed) return [el('h1', key), el('p.hint', 'There is no such key any more.')];
 	if (!node.isDir) return describeValue(node, edit);
 	return [el('h1', withSlash(node)), el('p.hint', count((await readFacts(key))?.count ?? 0, 'key'), expiry(node)),
@@ -66,5 +69,5 @@ export async function describe(key, node, edit) {
 	if (readable(key)) return el('div', ...await describeNode(key, node, edit), historySection(key, node?.isDir ? key : parentOf(key)));
 	const allowed = roots().map(root => root.key).join(', ');
 	return el('div', el('p', `${session.user || 'Guests'} may not read ${key}.`, allowed && ` Allowed: ${allowed}`),
-		el('button.main', {onclick: () => signIn('is signed in.')}, 'Sign in'));
+		el('button.main', {onclick: () => signIn('is logged in.')}, 'Log in'));
 }

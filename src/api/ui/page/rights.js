@@ -1,23 +1,28 @@
-/* What the user may read. The tree shows only that, and the directories that lead to it. */
+/* What the user may do. The tree shows only what they may read, and the directories that lead to it. */
 import {readText, request} from './base.js';
 
 const WATCHED_MAX = 100; // of one /v2/watch
 
-export let rights = {read: ['/*'], index: 0};
+const ALL = {read: ['/*'], write: ['/*'], root: true, index: 0}; // assumed where an older member does not tell
 
-/* Returns whether they have changed. */
+export let rights = ALL;
+
+/* Returns whether the patterns for reading have changed. */
 export async function readRights() {
-	const response = await request('/ui/rights'), before = JSON.stringify(rights.read);
+	const response = await request('/ui/rights?write'), before = JSON.stringify(rights.read);
 	if (response.status === 404) return false; // a proxy has asked an older member
-	rights = JSON.parse((await readText(response)).text);
+	rights = {...ALL, ...JSON.parse((await readText(response)).text)};
 	return JSON.stringify(rights.read) !== before;
 }
 
 const covers = (pattern, key) => pattern.endsWith('*') && key.startsWith(pattern.slice(0, -1));
-const allows = key => rights.read.some(pattern => pattern === key || covers(pattern, key));
+const allows = (patterns, key) => patterns.some(pattern => pattern === key || covers(pattern, key));
 
 /* The spelling of KEY that may be read, if any: the pattern for all below /app allows /app/, but not /app. */
-export const readable = key => [key, `${key}/`].find(allows);
+export const readable = key => [key, `${key}/`].find(spelling => allows(rights.read, spelling));
+
+export const mayWrite = key => allows(rights.write, key);
+export const mayWriteInside = key => rights.write.some(pattern => covers(pattern, key.replace(/\/?$/, '/')));
 
 /* The highest keys that may be read. A tree includes all below it. */
 export function roots() {

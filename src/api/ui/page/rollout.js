@@ -28,8 +28,9 @@ export const rolloutSection = dir => refreshedSection(async () => {
 }, rows => rows.length > 0 && [el('h2', `Rollout: ${rows.filter(row => row.state === 'current').length} of ${rows.length} current`),
 	...drawTable(rows, REPORTS_SHOWN, dir.key)]);
 
-/* Empty unless a machine pulls KEY, or a part of it. */
-export const pullersSection = key => refreshedSection(async () => {
+/* Empty unless a machine pulls KEY, or a part of it. IS_BRIEF leaves out the table. */
+export const pullersSection = (key, isBrief) => refreshedSection(async () => {
 	const pulls = report => report && inputsOf(report).some(input => isWithin(key, input.key) || isWithin(input.key, key));
 	return rowsOf(mayHaveReports() && await readMachines(directory, pulls) || []);
-}, rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)), ...drawTable(rows, PULLERS_SHOWN, directory)]);
+}, rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)),
+	...isBrief ? [] : drawTable(rows, PULLERS_SHOWN, directory)]);

@@ -4,12 +4,15 @@ import {drawPlots, sample} from './figures.js';
 import {NEW, chosenNode, countDown, draw, nodeBelow, press, refreshPanel, showKey} from './keys.js';
 import {showFailing, showMachines} from './machines.js';
 import {readStatus, status} from './members.js';
-import {readRights, roots} from './rights.js';
+import {readRights, rights, roots} from './rights.js';
 import {clearTree, find, parentOf, readDirectory, readTree, reveal, startStream, stopStream, stream, top} from './tree.js';
 
 const filter = byId('filter'), bar = byId('bar');
 
 const show = key => { location.hash = encodeURI(key); };
+
+/* The page may open on a shared screen, so it shows no values until the user chooses a key or asks for them. */
+const hideValues = hides => byId('keys').classList.toggle('no-values', hides);
 
 function shown() {
 	try {
@@ -19,6 +22,7 @@ function shown() {
 	}
 }
 
+const namesKey = () => /^\/./.test(shown());
 const shownScreen = () => ['members', 'metrics', 'machines'].find(name => name === shown().split('/')[0]) ?? 'keys';
 
 async function route() {
@@ -50,6 +54,7 @@ async function toggle(node) {
 /* Back passes over keys that the arrows only touched. */
 function moveTo(node) {
 	if (!node) return;
+	hideValues(false);
 	history.replaceState(null, '', `#${encodeURI(node.key)}`);
 	route();
 }
@@ -69,7 +74,7 @@ const TREE_KEYS = {
 	Delete: () => press('danger'),
 };
 const PAGE_KEYS = {
-	n: () => show(NEW),
+	n: () => byId('new-key').hidden || show(NEW),
 	'/': () => filter.focus(),
 	1: () => show('/'),
 	2: () => show('members'),
@@ -89,8 +94,10 @@ document.onkeydown = event => {
 
 byId('tree').onclick = event => {
 	const node = event.target.closest('.row')?.node;
-	if (node?.isDir) toggle(node);
-	if (node) show(node.key);
+	if (!node) return;
+	if (node.isDir) toggle(node);
+	hideValues(false);
+	show(node.key);
 };
 
 filter.onkeydown = ({key}) => {
@@ -105,12 +112,13 @@ filter.onkeydown = ({key}) => {
 /* A user who may read only a part lands in it. */
 async function begin() {
 	stopStream();
+	hideValues(!namesKey());
 	await readRights().catch(() => {}); // the stream tries again
 	clearTree();
 	await readTree().catch(() => {});
 	if (!document.hidden) startStream(draw);
 	const home = roots()[0]?.key;
-	if (home !== '/') byId('who').textContent ||= 'Sign in';
+	if (home !== '/' || !rights.root) byId('who').textContent ||= 'Log in';
 	if (home && shown() === '/') history.replaceState(null, '', `#${encodeURI(home)}`);
 	if (!home && !session.user && shownScreen() === 'keys') signIn();
 	showFailing().catch(() => {}); // the poll tries again
@@ -122,7 +130,7 @@ async function begin() {
 function tick() {
 	if (document.hidden) return;
 	countDown();
-	const text = session.lost ? `No answer from this server. What you see is of ${session.answered.toLocaleTimeString()}.`
+	const text = session.lost ? `No response from this server. The page was last updated at ${session.answered.toLocaleTimeString()}.`
 		: status?.leader === null ? 'The cluster has no leader. Values may be old, and nothing can be saved.' : '';
 	if (bar.textContent !== text) bar.textContent = text;
 	byId('live').hidden = text || !stream?.isLive;
@@ -135,8 +143,12 @@ async function poll(read, pauseMs = 2000) {
 }
 
 session.signedIn = begin;
-byId('who').onclick = () => signIn('is signed in.');
-window.onhashchange = route;
+byId('who').onclick = () => signIn('is logged in.');
+byId('show-values').onclick = () => hideValues(false);
+window.onhashchange = () => {
+	if (namesKey()) hideValues(false);
+	route();
+};
 document.onvisibilitychange = () => (document.hidden ? stopStream() : startStream(draw));
 clearTree();
 begin();

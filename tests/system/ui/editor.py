@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+# suites: slow
+"""editor.py [TEST...] - the editor of the web page, and what the page shows and offers before a click."""
+import sys
+
+from machines import report, store
+from tab import Tab, go, look_at, main, put
+from trouble import sign_in
+
+from lib.member import Member
+
+FILE = "".join("setting_%d = %s\n" % (n, "value " * (40 if n == 5 else 1)) for n in range(1, 172))
+TEXT, NUMBERS = "document.querySelector('textarea')", "document.querySelector('.numbers')"
+OFFERS = "[...document.querySelectorAll('#keys :is(button, .button)')].filter(e => e.checkVisibility()).map(e => e.textContent).join()"
+
+
+def box_of(page, selector):
+    return page.run("document.querySelector(%r).getBoundingClientRect().toJSON()" % selector)
+
+
+def test_a_file_fills_the_window_from_its_top():
+    with Member() as server:
+        put(server, "/site/app.conf", FILE)
+        store(server, {"web%d" % n: report(server, "/site") for n in range(5)})
+        for width in 375, 1280:
+            with Tab(server, "#/site/app.conf", width=width, height=760) as page:
+                page.click("button.edit")
+                page.wait("document.querySelector('.editor h2')?.textContent.startsWith('Pulled by 5 machines')")
+                assert page.run(f"[{TEXT}.scrollTop, {TEXT}.selectionStart]") == [0, 0]
+                text = box_of(page, "textarea")
+                assert text["height"] > 450 and text["width"] > width - 100, text
+                look_at(page, "editor")
+                page.look(width)
+                page.type("new\n")
+                assert page.run(NUMBERS + ".textContent").split() == [str(n) for n in range(1, 174)]
+                page.run(TEXT + ".scrollTop = 1e6")
+                page.wait(f"{NUMBERS}.scrollTop > 0 && {NUMBERS}.scrollTop === {TEXT}.scrollTop")
+                assert box_of(page, ".editor h2")["top"] > 0 and box_of(page, "button.main")["bottom"] <= 760
+                put(server, "/site/app.conf", "width = %d " % width + FILE)
+                page.click("button.main")
+                page.wait_text("Somebody changed this key")
+                look_at(page, "conflict")
+
+
+def test_the_front_page_shows_no_values():
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/").status == 201
+        put(server, "/password", "hunter2")
+        for click in "#show-values", ".row":
+            with Tab(server) as page:
+                page.wait_text("set /password")
+                assert "hunter2" not in page.text()
+                look_at(page, "front")
+                page.click(click)
+                page.wait("document.body.innerText.includes('hunter2')")
+
+
+def test_only_what_is_permitted_is_offered():
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        for key in "/app/password", "/other/k":
+            put(server, key, "hunter2")
+        server.enable_accounts(ann=(["/app/*", "/other/*"], []), bob=(["/app/*", "/other/*"], ["/app/*"]))
+        assert list(server.read("/ui/rights")) == ["read", "index"]
+        for user, new, at_home in ("ann", "", ""), ("bob", "New,", "Upload,Delete,Undo this change,Go back to this version,"):
+            with Tab(server) as page:
+                page.wait_text("Log in to this server.")
+                sign_in(page, user, user + "pw")
+                page.wait_text("set /app/password")
+                page.wait_text("Values")
+                assert page.run(OFFERS) == new + at_home + "Show values" and "hunter2" not in page.text()
+                go(page, "/other/k")
+                page.wait_text("No history is kept here")
+                assert page.run(OFFERS) == new + "Copy,Download"
+
+
+if __name__ == "__main__":
+    sys.exit(main())
