@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -123,4 +124,13 @@ int systemd_sockets(struct activated *a, struct err *e)
     unsetenv("LISTEN_FDS");
     unsetenv("LISTEN_FDNAMES");
     return rv;
+}
+
+bool systemd_is_journal(int fd)
+{
+    const char *named = getenv("JOURNAL_STREAM");
+    unsigned long long device, inode;
+    struct stat st;
+    return named != NULL && sscanf(named, "%llu:%llu", &device, &inode) == 2 &&
+           fstat(fd, &st) == 0 && st.st_dev == device && st.st_ino == inode;
 }

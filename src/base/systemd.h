@@ -34,3 +34,5 @@ struct activated {
 /* The sockets that were handed over, by their FileDescriptorName=: one that begins with "metrics"
  * is for /metrics and health, any other for clients; "peer" is refused: those are opened here. */
 int systemd_sockets(struct activated *a, struct err *e) CP_MUST_CHECK;
+/* Whether `fd` leads to the journal, which systemd names by device and inode. */
+bool systemd_is_journal(int fd);

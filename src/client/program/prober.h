@@ -12,7 +12,7 @@ enum prober_result { PROBER_RUNNING, PROBER_PASSED, PROBER_FAILED };
 
 struct prober {
     bool is_running;
-    struct err failure;   /* of the last run: "health ended with 22" */
+    struct err failure;   /* of the last run: "health command exited with status 22" */
     struct buf last_line; /* that the last run printed, with a NUL; may be empty, or a secret */
     /* private: a running prober must not move */
     const char *words[4];

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "client/common/preview.h"
 #include "client/program/program_job.h"
 
 #include <ctype.h>
@@ -132,6 +133,20 @@ void shell_quote(struct buf *out, struct span word)
     for (size_t i = 0; i < word.len; i++)
         buf_span(out, word.ptr[i] == '\'' ? SPAN("'\\''") : span_make(word.ptr + i, 1));
     buf_char(out, '\'');
+}
+
+void shell_word(struct buf *out, struct span word)
+{
+    struct buf shown = {0};
+
+    preview_text(&shown, word);
+    if (!span_eq(buf_as_span(&shown), word))
+        buf_lit(out, "NAME");
+    else if (word.len > 0 && is_plain(buf_cstr(&shown)))
+        buf_span(out, word);
+    else
+        shell_quote(out, word);
+    buf_fini(&shown);
 }
 
 /* ---- running ---- */

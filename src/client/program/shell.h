@@ -24,3 +24,6 @@ struct shell_command {
 int shell_run(const struct shell_command *command, struct err *e) CP_MUST_CHECK;
 /* Appends `word` in single quotes, so that sh reads exactly these bytes. */
 void shell_quote(struct buf *out, struct span word);
+/* Appends a word of a command that a message advises, in quotes only if it needs them. A word that
+ * a terminal cannot show becomes NAME. */
+void shell_word(struct buf *out, struct span word);

@@ -99,7 +99,7 @@ static void warn_of_losses(struct walk *w)
                        names[i], w->first_line[i]);
     }
     if (text.len > 0) {
-        buf_lit(&text, "; " USE_RAW);
+        buf_lit(&text, "; " USE_RAW ". Use a new key that ends as the file's name does");
         w->document->place.line = 0;
         document_warn(w->document, buf_cstr(&text));
     }

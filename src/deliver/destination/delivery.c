@@ -204,7 +204,7 @@ static enum delivery_step lock_directory(struct delivery *d, struct err *e)
         return DELIVERY_LOCK;
     }
     if (rc != 0 && (rc == -ETIMEDOUT || d->settings->warns))
-        fprintf(stderr, "Warning: %s: %s; going on all the same\n", d->settings->dest, why.text);
+        fprintf(stderr, "Warning: %s: %s; continuing anyway\n", d->settings->dest, why.text);
     return DELIVERY_NONE;
 }
 

@@ -11,7 +11,7 @@
     {"reload", NULL, OPT_TEXT, "command", "run this after a change, until it succeeds", NULL},     \
     {"owner", NULL, OPT_TEXT, "user:group", "owner and group of the files", NULL},                 \
     {"mode", NULL, OPT_LIST, "[pattern=]mode",                                                     \
-     "mode of the files, or of those that match; secrets need 600", NULL},                         \
+     "mode of the files, or of those that match: 755 for scripts, 600 for secrets", NULL},                         \
     {"in-place", NULL, OPT_BOOL, NULL, "keep the directory, and replace its files one by one", NULL}
 /* clang-format on */
 

@@ -5,6 +5,7 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "client/tree/key_path.h"
+#include "deliver/report/wording.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -89,8 +90,7 @@ static const char *obstacle(const struct files *f, const struct file_walk *w)
     if (file_tree_is_mount(&w->status) && (!is_dir || w->depth > 0))
         return "is a mount point; " FILES_NOT_REPLACEABLE;
     if (w->depth == 0 && f->content != NULL && is_dir != f->content->is_dir)
-        return is_dir ? "is a directory, but the content is one file"
-                      : "is a file, but the key is a directory; use --format or --render";
+        return is_dir ? WORDING_DEST_IS_DIRECTORY : WORDING_DEST_IS_FILE;
     return w->depth > FILES_DEPTH_MAX ? "was not written by pull" : NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/num.h"
+#include "deliver/report/wording.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -27,6 +28,21 @@ static const char *describe_delay(const struct machine *m)
         return "the service may be starting, so the change waits for up to 30 s, unless SIGHUP "
                "comes";
     return NULL;
+}
+
+/* Scripts read the index from the end of the line, so only a terminal and the journal get more. */
+static void print_progress(struct agent *a, const char *line, bool is_current)
+{
+    struct buf text = {0};
+
+    wording_as_released(&text, line);
+    if (is_current && (isatty(STDOUT_FILENO) != 0 || systemd_is_journal(STDOUT_FILENO)))
+        buf_span(&text, a->actions.has_replaced ? SPAN(", written") : SPAN(", unchanged"));
+    if (is_current)
+        a->actions.has_replaced = false;
+    printf("%s: %s\n", a->settings->dest, buf_cstr(&text));
+    fflush(stdout);
+    buf_fini(&text);
 }
 
 /* `report` is NULL if there is none. */
@@ -64,12 +80,9 @@ static void show_progress(struct agent *a, const struct report *report)
     bool is_news =
         strcmp(line.text, a->progress.text) != 0 || (is_current && a->actions.has_replaced);
 
-    if (line.text[0] != '\0' && is_news) {
-        printf("%s: %s\n", a->settings->dest, line.text);
-        fflush(stdout);
-    }
+    if (line.text[0] != '\0' && is_news)
+        print_progress(a, line.text, is_current);
     a->progress = line;
-    a->actions.has_replaced = false;
 }
 
 static void send_report(struct agent *a, struct report *report)

@@ -7,25 +7,26 @@
 static const struct opt_def pull_options[] = {
     {"watch", NULL, OPT_BOOL, NULL, "keep running, and deliver each change", NULL},
     {"config-file", NULL, OPT_TEXT, "file", "read options, key and dest from this YAML file", NULL},
-    {"host", NULL, OPT_TEXT, "name", "what {host} means there (default: the short host name)",
-     NULL},
+    {"host", NULL, OPT_TEXT, "name",
+     "the value of {host} in that file (default: the short host name)", NULL},
     RECIPE_OPTIONS,
     DELIVERY_OPTIONS,
     {"health", NULL, OPT_TEXT, "command",
-     "test the service within 5 s; go back if a change makes this fail", NULL},
+     "test the service, and restore the old files if a change makes this fail or take over 5 s",
+     NULL},
     {"grace", NULL, OPT_TIME, "time", "time that the service needs to start after the reload", "0"},
-    {"bake", NULL, OPT_TIME, "time", "run --health for this long", "10"},
-    {"lock", NULL, OPT_TEXT, "key", "change one machine at a time, of all that name this lock",
-     NULL},
-    {"report", NULL, OPT_TEXT, "key", "store the result in this key, for rollout and push --canary",
-     NULL},
+    {"bake", NULL, OPT_TIME, "time", "test each change with --health for this long", "10"},
+    {"lock", NULL, OPT_TEXT, "key", "machines with the same lock update one at a time", NULL},
+    {"report", NULL, OPT_TEXT, "key",
+     "store this machine's state in this key, for rollout and push --canary", NULL},
     {"report-output", NULL, OPT_BOOL, NULL,
      "report the last line of a failed command; it may hold a secret", NULL},
     {"heartbeat", NULL, OPT_TIME, "time",
-     "how often --watch looks at files and health, and renews the report", "30"},
-    {"interval", NULL, OPT_TIME, "time", "pause between rounds of --watch", "3"},
-    {"command-timeout", NULL, OPT_TIME, "time", "kill a command after this; 0: never", "60"},
-    WHEN_OPTION("at", "deliver the keys as they were"),
+     "how often --watch looks for edits by hand, runs --health, and renews the report", "30"},
+    {"interval", NULL, OPT_TIME, "time",
+     "after a delivery, --watch waits this long before it takes the next change", "3"},
+    {"command-timeout", NULL, OPT_TIME, "time", "time limit for each command; 0 means none", "60"},
+    WHEN_OPTION("at", "deliver the keys as they were at this index or time"),
 };
 
 static const struct option_group pull_steps[] = {
@@ -42,9 +43,13 @@ const struct ctl_command pull_commands[] = {
      .text = "write keys to a file or directory, check it, and reload a service",
      .arguments = "<key> <dest>",
      .description =
-         "Replaces <dest> in one step. With --format, --render or --template, - prints instead.",
-     .examples =
-         {"pull --watch --check 'nginx -t' --reload 'nginx -s reload' /cfg/nginx /etc/nginx/site"},
+         "Writes a value as a file, or a directory of keys as a directory, and replaces <dest> in\n"
+         "   one step. With --format, --render or --template, the destination - prints the "
+         "result.\n"
+         "   --watch reports an edit by hand, but keeps it until the next change. SIGHUP undoes "
+         "it.",
+     .examples = {"pull /site/app.yaml app.yaml",
+                  "pull --watch --reload 'systemctl reload app' /site/app.yaml app.yaml"},
      DEFS(pull_options),
      .option_groups = pull_steps,
      .takes = 2,

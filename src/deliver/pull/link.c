@@ -248,7 +248,7 @@ static void wait_for_news(struct link *l, uint64_t end_ms)
 
     switch (source_wait(&l->source, pause_ms, end_ms, &e)) {
     case SOURCE_REFUSED:
-        err_wrap(&e, "cannot watch, so reading again and again");
+        err_wrap(&e, "cannot watch, so it polls");
         if (!l->source.has_failed) /* otherwise the read has told the cause */
             link_log_once(l->settings->dest, &l->watch_error, &e);
         l->read_ms = num_min(l->read_ms, l->pause_end_ms);

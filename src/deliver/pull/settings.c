@@ -133,7 +133,7 @@ enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *
     struct err e;
 
     if (o->args_count != 2 || o->args[0][0] == '\0' || o->args[1][0] == '\0')
-        return session_refuse("give a key and a path: copse pull [options] KEY DEST");
+        return session_refuse("usage: copse pull [options] KEY DEST");
     out->dest = o->args[1];
     out->report = opts_get(o, "report")->text;
     out->health = opts_get(o, "health")->text;

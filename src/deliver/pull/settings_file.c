@@ -171,7 +171,7 @@ static bool take_option(struct settings_file *file, const struct document_node *
     if (def == NULL)
         return refuse_name(file, node->name);
     if (strcmp(def->name, "config-file") == 0)
-        return document_refuse(&file->document, "a file of settings cannot name another one");
+        return document_refuse(&file->document, "a settings file cannot name another one");
     if (opts_get(o, def->name)->set || is_left_out(node, o == &file->global))
         return true; /* the command line wins */
     if (def->kind != OPT_LIST || node->kind != DOCUMENT_LIST)

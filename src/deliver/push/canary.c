@@ -388,8 +388,7 @@ static void take_outage(struct canary *c, uint64_t now_ms)
     if (c->phase == CANARY_RETURNING)
         c->end_ms = now_ms;
     else
-        buf_lit(canary_give_up(c, EXIT_CONNECTION),
-                "the servers do not answer, so the trial is over");
+        buf_lit(canary_give_up(c, EXIT_CONNECTION), "no server responds, so the trial is over");
 }
 
 /* The result does not matter, as a trial also expires. After a failure, wait for the machines. */

@@ -129,7 +129,7 @@ static int read_fleet(struct canary_run *run, struct span pushed, struct fail *f
         }
         fleet_make_pools(&run->fleet);
     } else if (f->code == V2_UNAUTHORIZED) {
-        buf_printf(&f->text, "; a trial needs the right to read the reports in %s",
+        buf_printf(&f->text, "; a trial needs permission to read the reports in %s",
                    buf_cstr(&run->reports));
     }
     fetched_tree_fini(&tree);

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "client/common/preview.h"
+#include "client/program/shell.h"
 #include "client/tree/key_path.h"
 #include "deliver/document/read.h"
 
@@ -73,6 +74,134 @@ static bool refuse(struct planner *p, struct span key, const char *reason)
     return false;
 }
 
+/* ---- advice: each command ends its line, so that it can be copied ---- */
+
+static bool reads_input(const struct planner *p)
+{
+    return p->rules->path == NULL || strcmp(p->rules->path, "-") == 0;
+}
+
+static void add_path(struct buf *out, const struct planner *p)
+{
+    if (!reads_input(p) && p->rules->path[0] == '-')
+        buf_lit(out, "./");
+    shell_word(out, span_of(reads_input(p) ? "-" : p->rules->path));
+}
+
+static void end_command(struct buf *out, const char *text, struct span key)
+{
+    buf_printf(out, "%s ", text);
+    shell_word(out, key);
+    buf_char(out, '\n');
+}
+
+static void add_raw_push(struct buf *out, const struct planner *p, const char *options,
+                         struct span key)
+{
+    buf_printf(out, "copse push --format raw %s", options);
+    add_path(out, p);
+    end_command(out, "", key);
+}
+
+/* As with cp, a file that is pushed to a directory was most likely meant to go into it. */
+static void add_key_inside(struct buf *out, const struct planner *p)
+{
+    buf_span(out, tree_entry_key(p->top));
+    buf_printf(out, "/%s", reads_input(p) ? "NAME" : basename(p->rules->path));
+}
+
+/* The caller ends the line. */
+static struct buf *begin_warning(struct planner *p, struct span key, const char *text)
+{
+    struct buf *out = &p->plan->warnings;
+
+    buf_lit(out, "Warning: ");
+    preview_text(out, key);
+    buf_printf(out, " %s", text);
+    return out;
+}
+
+static void warn_of_split(struct planner *p)
+{
+    struct span key = tree_entry_key(p->top);
+    struct buf *out =
+        begin_warning(p, key, "becomes a directory of keys; to store the file as it is, run: ");
+
+    add_raw_push(out, p, "--delete ", key);
+}
+
+static void warn_of_slash(struct planner *p)
+{
+    struct span key = tree_entry_key(p->top);
+    struct buf *out = begin_warning(
+        p, key, "becomes one value, not a directory; to store the file below it, run: ");
+    struct buf meant = {0};
+
+    if (!p->rules->is_dry_run || (p->present->count > 0 && !p->present->nodes[0].dir)) {
+        buf_lit(out, "copse rm ");
+        shell_word(out, key);
+        buf_lit(out, " && ");
+    }
+    add_key_inside(&meant, p);
+    add_raw_push(out, p, "", buf_as_span(&meant));
+    buf_fini(&meant);
+}
+
+static bool refuse_file_for_directory(struct planner *p, struct span dir)
+{
+    struct buf meant = {0};
+
+    if (document_reader_for(dir) != NULL && !p->rules->key_ends_in_slash) {
+        buf_lit(&p->plan->advice,
+                "If an earlier push has split this file into keys, replace them: ");
+        add_raw_push(&p->plan->advice, p, "--delete ", dir);
+        return refuse(p, dir, "is a directory on the server");
+    }
+    add_key_inside(&meant, p);
+    refuse(p, dir.len > 0 ? dir : SPAN("/"),
+           "is a directory on the server; to store the file in it, push to ");
+    preview_text(&p->plan->error, buf_as_span(&meant));
+    buf_fini(&meant);
+    return false;
+}
+
+/* Advises no --delete, which would also remove all other keys that the source lacks. */
+static bool refuse_other_kind(struct planner *p, const struct listing_node *n)
+{
+    end_command(&p->plan->advice,
+                n->dir ? "If you no longer need its keys, first run: copse rm -r"
+                       : "If you no longer need that value, first run: copse rm",
+                n->key);
+    return refuse(p, n->key,
+                  n->dir ? "is a directory on the server, but a value in the source"
+                         : "is a value on the server, but a directory in the source");
+}
+
+static void advise_on_size(struct planner *p)
+{
+    struct buf *out = &p->plan->advice;
+
+    if (p->top->line > 0) {
+        buf_lit(out, "Push its parts one by one, or the file as one value with --format raw.\n");
+    } else if (p->top->kind == TREE_DIR) {
+        buf_lit(out, "Push its files or subdirectories one by one.\n");
+    } else if (p->top->value_bytes > LIMIT_FORM_BYTES) {
+        buf_lit(out, "No value can be that large, so compress or split the file.\n");
+    } else {
+        buf_lit(
+            out,
+            "push encodes the file, which makes it larger. To send it as it is, run: copse set ");
+        shell_word(out, tree_entry_key(p->top));
+        if (!reads_input(p)) {
+            buf_lit(out, " <");
+            add_path(out, p);
+        }
+        buf_lit(out, " >/dev/null\n");
+    }
+}
+
+/* ---- planning ---- */
+
 static json_t *add_operation(struct planner *p, const char *action, struct span key)
 {
     json_t *operation = json_pack("{s:s, s:s%}", "action", action, "key", key.ptr, key.len);
@@ -122,7 +251,7 @@ static bool has_content(const struct planner *p, const struct tree_entry *e)
 static void take_entry(struct planner *p, const struct listing_node *old)
 {
     if (old == NULL && is_split_document(p))
-        warn(p, "", tree_entry_key(p->top), " becomes a directory of keys; " USE_RAW);
+        warn_of_split(p);
 
     const struct tree_entry *e = p->entry++;
     struct span key = tree_entry_key(e), value = tree_entry_value(e);
@@ -132,7 +261,8 @@ static void take_entry(struct planner *p, const struct listing_node *old)
         p->list = key;
     /* A transaction cannot change both a directory and what is in it. */
     if (is_dir && old != NULL && old->has_expiration)
-        warn(p, "", key, " will expire with all its keys; copse updatedir removes its ttl");
+        end_command(begin_warning(p, key, "will expire with all its keys; "),
+                    "to remove its TTL, run: copse updatedir", key);
     if (has_content(p, e)) /* directories appear with their content */
         return;
     if (old != NULL && (is_dir || (span_eq(old->value, value) && !old->has_expiration))) {
@@ -141,7 +271,7 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     }
     if (old != NULL && e->line == 0 && value.len == 0 && old->value.len > 0) /* a whole file */
         warn(p, "an empty file replaces the value of ", key,
-             "; if that is a mistake, push the right file, or use copse rollback");
+             "; if that is a mistake, push the right file, or roll back if you keep a key history");
     if (is_dir)
         set_field(add_operation(p, "set", key), "dir", json_true());
     else
@@ -159,7 +289,7 @@ static void warn_of_empty_directory(struct planner *p, struct span deleted)
     if (p->empty_dir.len == 0 || !key_path_is_within(deleted, p->empty_dir))
         return;
     warn(p, "an empty directory replaces the values of ", p->empty_dir,
-         "; if that is a mistake, push the right files, or use copse rollback");
+         "; if that is a mistake, push the right files, or roll back if you keep a key history");
     p->empty_dir = SPAN("");
 }
 
@@ -187,21 +317,6 @@ static bool delete_node(struct planner *p)
     return true;
 }
 
-/* As with cp, a file that is pushed to a directory was most likely meant to go into it. */
-static bool refuse_file_for_directory(struct planner *p, struct span dir)
-{
-    const char *path = p->rules->path, *slash = strrchr(path, '/');
-    struct buf key = {0};
-
-    buf_span(&key, dir);
-    buf_printf(&key, "/%s", strcmp(path, "-") == 0 ? "NAME" : slash != NULL ? slash + 1 : path);
-    refuse(p, dir.len > 0 ? dir : SPAN("/"),
-           "is a directory on the server; to store the file in it, push to ");
-    preview_text(&p->plan->error, buf_as_span(&key));
-    buf_fini(&key);
-    return false;
-}
-
 /* The node ahead has the key of the entry ahead, but is of the other kind. */
 static bool change_kind(struct planner *p, const struct listing_node *n)
 {
@@ -209,13 +324,8 @@ static bool change_kind(struct planner *p, const struct listing_node *n)
         return refuse(p, n->key, "cannot become a value, because it has excluded keys");
     if (may_delete(p, n->key))
         return delete_node(p);
-    /* Below the top, --delete would also remove all other keys that the source lacks. */
     if (p->entry != p->top)
-        return refuse(p, n->key,
-                      n->dir ? "is a directory on the server, but a value in the source; if its "
-                               "keys may go, remove it with copse rm -r"
-                             : "is a value on the server, but a directory in the source; if that "
-                               "value may go, remove it with copse rm");
+        return refuse_other_kind(p, n);
     if (n->dir)
         return refuse_file_for_directory(p, n->key);
     return refuse(p, n->key,
@@ -251,16 +361,19 @@ static bool compare(struct planner *p)
     return true;
 }
 
-static bool check_size(struct push_plan *plan, size_t operations)
+static bool check_size(struct planner *p)
 {
+    struct push_plan *plan = p->plan;
+    size_t operations = json_array_size(p->operations);
     size_t bytes = json_dumpb(plan->transaction, NULL, 0, JSON_COMPACT);
 
     if (operations <= OPERATIONS_MAX && bytes <= LIMIT_FORM_BYTES)
         return true;
-    buf_printf(&plan->error,
-               "the push is too large: %zu changes in %zu bytes; the limit is %d changes and %d "
-               "bytes. Push its parts one by one, or a file as one value with --format raw",
-               operations, bytes, OPERATIONS_MAX, LIMIT_FORM_BYTES);
+    buf_printf(
+        &plan->error,
+        "the push is too large: %zu change%s in %zu bytes; the limit is %d changes and %d bytes",
+        operations, operations == 1 ? "" : "s", bytes, OPERATIONS_MAX, LIMIT_FORM_BYTES);
+    advise_on_size(p);
     return false;
 }
 
@@ -282,6 +395,8 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
         good = compare(&p);
     while (good && p.entry < p.entries_end)
         take_entry(&p, NULL);
+    if (rules->key_ends_in_slash && p.top->kind != TREE_DIR)
+        warn_of_slash(&p);
     /* That is what a script does whose key is "/$UNSET". */
     if (good && span_eq(key, SPAN("/")) && plan->counts.deleted > 0 && !p.shares_a_key)
         good = refuse(&p, key,
@@ -294,7 +409,7 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
         CP_ASSERT(plan->transaction != NULL);
         if (message.len > 0)
             set_field(plan->transaction, "message", json_stringn(message.ptr, message.len));
-        good = check_size(plan, json_array_size(p.operations));
+        good = check_size(&p);
     }
     json_decref(p.operations);
     return good;
@@ -306,4 +421,5 @@ void push_plan_fini(struct push_plan *plan)
     mem_free(plan->changes);
     buf_fini(&plan->warnings);
     buf_fini(&plan->error);
+    buf_fini(&plan->advice);
 }

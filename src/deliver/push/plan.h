@@ -26,11 +26,14 @@ struct push_plan {
     size_t changes_count;
     struct buf warnings; /* lines */
     struct buf error;
+    struct buf advice; /* a line that follows the error, or empty */
 };
 
 struct push_rules {
-    bool deletes;     /* --delete */
-    const char *path; /* of the source; "-" for standard input */
+    bool deletes; /* --delete */
+    bool is_dry_run;
+    bool key_ends_in_slash; /* as the user has typed it */
+    const char *path;       /* of the source; "-" for standard input; may be NULL */
     struct exclude exclude;
     struct span message; /* may be empty */
 };

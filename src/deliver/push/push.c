@@ -9,6 +9,7 @@
 #include "client/common/preview.h"
 #include "client/common/print.h"
 #include "client/common/transaction.h"
+#include "client/program/shell.h"
 #include "deliver/checkout/git.h"
 #include "deliver/checkout/source_tree.h"
 #include "deliver/push/canary_run.h"
@@ -37,6 +38,7 @@ struct push {
     /* Of the last attempt. */
     enum { RETRY_NEVER, RETRY_SOON, RETRY_OUTAGE } retry;
     struct fail fail;
+    struct buf advice; /* as in the plan */
     struct push_counts counts;
     uint64_t index;  /* of the tree */
     uint64_t change; /* of the own transaction; 0 if there is none, or its response was lost */
@@ -183,6 +185,7 @@ static enum exit_status push_onto(struct push *p, const struct fetched_tree *pre
         status = carry_out(p, &plan, present->index);
     else
         buf_span(&p->fail.text, buf_as_span(&plan.error));
+    buf_span(&p->advice, buf_as_span(&plan.advice));
     if (plan.transaction != NULL)
         p->makes_directory = present->count == 0 && p->wanted.entries[0].kind == TREE_DIR;
     if (status == EXIT_FINE)
@@ -215,7 +218,7 @@ static void suggest_history(const struct push *p)
     struct fail f = {0};
     json_t *root = NULL;
 
-    preview_text(&key, push_key(&p->wanted));
+    shell_word(&key, push_key(&p->wanted));
     pair_number(&request.query, "limit", 1);
     if (key_request_exchange(p->session, &request, &reply, &f) == 0 &&
         reply_json(&reply, &root, &f) == 0 &&
@@ -288,6 +291,7 @@ static enum exit_status push_with_retries(struct push *p)
         canary_run_end(&p->canaries, status == EXIT_FINE);
     if (status != EXIT_FINE) {
         status = report_failure(p, status);
+        fputs(buf_cstr(&p->advice), stderr);
         canary_run_raise();
     } else if (!opts_flag(p->options, "dry-run")) {
         report_success(p);
@@ -314,7 +318,8 @@ static enum exit_status read_options(struct push *p)
     struct err e;
 
     if (o->args_count != 2)
-        return session_refuse("push takes a source and a key, such as: copse push web.yaml /web");
+        return session_refuse(
+            "push takes a source and a key, such as: copse push app.conf /site/app.conf");
     p->source = (struct read_path){.path = o->args[0],
                                    .format = opts_get(o, "format")->text,
                                    .key = o->args[1],
@@ -322,8 +327,11 @@ static enum exit_status read_options(struct push *p)
                                    .checks_documents = true};
     if (source_tree_read_options(o, &p->source, &e) != 0)
         return session_refuse(e.text);
-    p->rules = (struct push_rules){
-        .deletes = opts_flag(o, "delete"), .path = o->args[0], .exclude = p->source.exclude};
+    p->rules = (struct push_rules){.deletes = opts_flag(o, "delete"),
+                                   .is_dry_run = opts_flag(o, "dry-run"),
+                                   .key_ends_in_slash = *basename(o->args[1]) == '\0',
+                                   .path = o->args[0],
+                                   .exclude = p->source.exclude};
     if (session_check_output(p->session) != EXIT_FINE ||
         message_option(o, &p->rules.message) != EXIT_FINE ||
         canary_run_init(&p->canaries, p->session, o) != EXIT_FINE)
@@ -345,40 +353,44 @@ static enum exit_status push_run(struct session *s, const struct opts *o)
     canary_run_fini(&p.canaries);
     tree_input_fini(&p.wanted);
     fail_fini(&p.fail);
+    buf_fini(&p.advice);
     buf_fini(&p.commit);
     return status;
 }
 
 static const struct opt_def push_options[] = {
     {"format", NULL, OPT_TEXT, "format",
-     "json, yaml, env, or raw for one value (default: by the suffix, else raw)", NULL},
+     "raw stores the file as it is; json, yaml and env split it into keys (default: by the suffix, "
+     "else raw)",
+     NULL},
     {"delete", NULL, OPT_BOOL, NULL, "delete the keys that the source lacks", NULL},
     {"allow-empty", NULL, OPT_BOOL, NULL, "accept a source without values, or empty standard input",
      NULL},
     SOURCE_TREE_OPTIONS,
     {"dry-run", NULL, OPT_BOOL, NULL, "show the changes, and write nothing", NULL},
-    {"exit-code", NULL, OPT_BOOL, NULL, "with --dry-run: exit with 5 if there are changes", NULL},
+    {"exit-code", NULL, OPT_BOOL, NULL, "with --dry-run: exit with status 5 if there are changes",
+     NULL},
     {"keys", NULL, OPT_BOOL, NULL, "with --dry-run: show no values", NULL},
     MESSAGE_OPTION,
     {"canary", NULL, OPT_TEXT, "n[,n...]",
-     "first try the change on n machines of each directory of reports and of each template; 1,10 "
-     "tries it on one of each, then on more, until ten of each have passed",
+     "try the change on n machines of each service before writing it; 1,10 tries it on one, then "
+     "on ten",
      NULL},
     {"canary-on", NULL, OPT_LIST, "name",
      "first try the change on this machine, such as web/lb1; repeatable", NULL},
-    {"reports", NULL, OPT_TEXT, "directory", "where the canaries have their reports",
-     REPORT_DIRECTORY},
+    {"reports", NULL, OPT_TEXT, "directory",
+     "the directory in which the machines store their reports", REPORT_DIRECTORY},
     {"wait", NULL, OPT_TIME, "time",
      "end the trial if a wave of machines has not passed after this time", "10m"},
 };
 
 const struct ctl_command push_commands[] = {
     {"push", "store a file or directory as keys, in one step", "<source> <key>",
-     "Turns a JSON, YAML or .env file, or a directory of files, into keys below <key>. Any\n"
-     "   other file becomes one value, and - is standard input. Only differences are written.\n"
-     "   Readers see all of them or none. With --canary, machines that run pull --watch try the\n"
-     "   change first, and it is written only if all of them pass.",
+     "Stores a file as the value of <key>, or each file of a directory as a key below it.\n"
+     "   A single JSON, YAML or .env file is split into keys, unless you give --format raw.\n"
+     "   The source - is standard input. Readers see all of a push or none of it. With --canary,\n"
+     "   machines that run pull --watch try the change first, and it is written only if they pass.",
      DEFS(push_options), .takes = 2, .run = push_run,
-     .examples = {"push --git --delete --canary 1 repo /cfg"}},
+     .examples = {"push --format raw app.yaml /site/app.yaml", "push --delete repo /cfg"}},
     {0},
 };

@@ -14,7 +14,7 @@
 #define PAUSE_MS 200  /* between reads, while a fleet reports */
 #define POLL_MS  2000 /* at most, since a heartbeat wakes no watcher */
 
-#define WITHOUT_HISTORY ", judged by its last key; its other keys are unknown without a history"
+#define WITHOUT_HISTORY ", judged by its last key; its other keys are unknown without a key history"
 
 struct rollout {
     struct rollout_states states;
@@ -202,12 +202,11 @@ static enum exit_status rollout_run(struct session *s, const struct opts *o)
 
 static const struct opt_def rollout_options[] = {
     {"change", NULL, OPT_INT, "index",
-     "judge only this change: exit with 0 if the machines have taken it, 6 if it has failed, and "
-     "else 5",
+     "judge only this change: the exit status is 0 if the machines have taken it, 6 if it has "
+     "failed, and 5 if that is not known",
      NULL},
     {"wait", NULL, OPT_TIME, "time",
-     "wait this long for all machines to be current, unless a health check refuses the change",
-     NULL},
+     "wait this long for all machines to be current, unless one of them refuses the change", NULL},
     {"fail-fast", NULL, OPT_BOOL, NULL, "end --wait at any failure on the newest change", NULL},
     {"metrics", NULL, OPT_BOOL, NULL, "print the states in the text format of Prometheus", NULL},
 };
@@ -215,14 +214,14 @@ static const struct opt_def rollout_options[] = {
 const struct ctl_command rollout_commands[] = {
     {.name = "rollout",
      .text = "show which machines have pulled the latest change",
-     .examples = {"rollout --wait 5m /status/web"},
+     .examples = {"rollout", "rollout --wait 5m /status/web"},
      .arguments = "[<directory>]",
      .description =
          "Reads the reports of pull --report at every depth of <directory>, or of " REPORT_DIRECTORY
          ".\n"
          "   A machine is current, baking, trying, behind, unhealthy, failed, edited, gone or "
          "unknown.\n"
-         "   Without --change and --metrics, exits with 5 unless all are current.",
+         "   Without --change and --metrics, it exits with status 5 unless all are current.",
      DEFS(rollout_options),
      .takes = 1,
      .run = rollout_run},

@@ -103,7 +103,7 @@ static enum exit_status run_run(struct session *s, const struct opts *o)
     struct err e;
 
     if (o->dashes_at != 1 || o->args_count < 2 || o->args[0][0] == '\0')
-        return session_refuse("give a key and a command: copse run [options] KEY -- COMMAND...");
+        return session_refuse("usage: copse run [options] KEY -- COMMAND...");
 
     enum exit_status status = recipe_read_run(o, o->args[0], &recipe, &e) == 0
                                   ? read_and_run(s, &recipe, o->args + 1)
@@ -121,6 +121,7 @@ const struct ctl_command run_commands[] = {
      .arguments = "<key> -- <command> [args...]",
      .description =
          "<key>/db/host becomes the variable db_host. Keys override inherited variables.",
+     .examples = {"run --upcase /app -- printenv DB_HOST"},
      DEFS(run_options),
      .takes = 1,
      .run = run_run},

@@ -124,12 +124,14 @@ static int read_format(const char *text, struct recipe *out, struct err *e)
     else if (strcmp(text, "env") == 0)
         out->format = RECIPE_ENV;
     else if (text[0] != '\0')
-        return err_set(e, ERR_USAGE, "--format must be json or env");
+        return err_set(e, ERR_USAGE,
+                       "--format must be json or env; omit it to get a file as it was stored");
     if (out->upcase && out->format != RECIPE_ENV)
         return err_set(e, ERR_USAGE, "--upcase needs --format env");
     if (out->prints && out->format == RECIPE_FILES)
-        return err_set(e, ERR_USAGE,
-                       "- needs --format or --render; `copse get --raw` prints one value");
+        return err_set(
+            e, ERR_USAGE,
+            "- needs --format or --render; to print one value, run: copse get --raw KEY");
     if (out->typing == RECIPE_TYPED && out->format == RECIPE_FILES)
         return err_set(e, ERR_USAGE, "--typed needs --format or --render; files stay as they are");
     return 0;

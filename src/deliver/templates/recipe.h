@@ -8,14 +8,14 @@
 /* One watch must cover the layers, KEY and a template. */
 #define RECIPE_LAYERS_MAX (LIMIT_WATCH_KEYS - 2)
 
-/* Follows an error such as "jq ended with 5", which a report may carry to another machine. */
+/* Follows an error such as that of jq, which a report may carry to another machine. */
 #define RECIPE_OUTPUT_HINT "; its output is on standard error, or in the machine's log"
 
 /* clang-format off */
 #define RECIPE_LAYER_OPTIONS                                                                       \
     {"typed", NULL, OPT_BOOL, NULL,                                                                \
      "read .json, .yaml, .yml and .env values as documents, and keep types", NULL},                \
-    {"layer", NULL, OPT_LIST, "[name=]key", "merge this over <key>; later layers win", NULL},      \
+    {"layer", NULL, OPT_LIST, "[name=]key", "merge this key over <key>; later layers win", NULL},  \
     {"live", NULL, OPT_LIST, "name=key",                                                           \
      "a layer that changes by itself, such as registered services", NULL},                         \
     {"optional", NULL, OPT_LIST, "key", "this layer may be missing or empty", NULL},               \
@@ -25,7 +25,7 @@
 /* Those that the help lists under WHAT TO MAKE. */
 #define RECIPE_STEP "format typed decrypt upcase template render allow-empty"
 #define RECIPE_OPTIONS                                                                             \
-    {"format", NULL, OPT_TEXT, "format", "write one file: json or env", NULL},                     \
+    {"format", NULL, OPT_TEXT, "format", "write the keys as one file: json or env", NULL},         \
     RECIPE_LAYER_OPTIONS,                                                                          \
     {"template", NULL, OPT_TEXT, "key",                                                            \
      "render this .j2 or .jq value, or a directory of them; implies --typed", NULL},               \
@@ -35,7 +35,7 @@
      "accept a directory without values, and an empty rendering", NULL}
 #define RECIPE_RUN_OPTIONS                                                                         \
     RECIPE_LAYER_OPTIONS,                                                                          \
-    {"command-timeout", NULL, OPT_TIME, "time", "kill --decrypt after this; 0: never", "60"},      \
+    {"command-timeout", NULL, OPT_TIME, "time", "time limit for --decrypt; 0 means none", "60"},   \
     {"allow-empty", NULL, OPT_BOOL, NULL, "accept a directory without values", NULL}
 /* clang-format on */
 

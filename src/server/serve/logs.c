@@ -2,11 +2,11 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/systemd.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 static bool is(const char *a, const char *b)
@@ -73,16 +73,6 @@ int logs_check(const struct options *o, struct err *e)
     return check_places(o, e);
 }
 
-/* Is standard error the journal of systemd? It says so by device and inode. */
-static bool goes_to_journal(void)
-{
-    const char *named = getenv("JOURNAL_STREAM");
-    unsigned long long device, inode;
-    struct stat st;
-    return named != NULL && sscanf(named, "%llu:%llu", &device, &inode) == 2 &&
-           fstat(STDERR_FILENO, &st) == 0 && st.st_dev == device && st.st_ino == inode;
-}
-
 char *logs_file(const struct options *o)
 {
     struct span file = find_places(o->log_outputs).file;
@@ -97,7 +87,7 @@ char *logs_file(const struct options *o)
 static int direct(struct logs *l, const struct options *o, struct err *e)
 {
     struct places p = find_places(o->log_outputs);
-    bool journal = p.standard_error && !p.standard_output && p.n_files == 0 && goes_to_journal();
+    bool journal = p.standard_error && !p.standard_output && p.n_files == 0 && systemd_is_journal(STDERR_FILENO);
     log_set_format(is(o->log_format, "json") ? LOG_JSON : journal ? LOG_JOURNAL : LOG_TEXT);
     l->fd = -1;
     if (p.n_files > 0) {

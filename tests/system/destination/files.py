@@ -65,7 +65,7 @@ def test_check_that_saves_the_file_anew():
                 m.pull(*RELOAD)
             m.replace(bad)
             for _ in range(2):
-                m.fails(6, "check ended with 1", "--check", check + "; false")
+                m.fails(6, "check command exited with status 1", "--check", check + "; false")
 
 
 def test_unchanged_files_are_linked_and_safe_from_checks():
@@ -80,9 +80,9 @@ def test_unchanged_files_are_linked_and_safe_from_checks():
             assert content(m.dest / "a") == b"%d" % n and (same.stat().st_ino, same.stat().st_nlink) == (inode, 1), options
         m.store({"a": "bad"})
         edits = "printf X | dd of=DIR/d/same conv=notrunc; chmod 666 DIR/d/mode; "
-        m.fails(6, "ended with 3", "--check", edits.replace("DIR", "{}") + "grep 1 dest/d/same && exit 3")
+        m.fails(6, "command exited with status 3", "--check", edits.replace("DIR", "{}") + "grep 1 dest/d/same && exit 3")
         for options in (), ("--in-place",):
-            m.fails(6, "ended with 3", "--check", edits.replace("DIR", "dest") + "exit 3", *options)
+            m.fails(6, "command exited with status 3", "--check", edits.replace("DIR", "dest") + "exit 3", *options)
             assert mode(m.dest / "d/mode") == 0o644
         m.pull("--check", edits.replace("DIR", "{}"))
         assert content(same) == b"X" and mode(m.dest / "d/mode") == 0o666, "what a passing check has done is delivered"

@@ -22,8 +22,8 @@ def test_directory_stays():
         inode = m.dest.stat().st_ino
         with open(m.dest / "changed", "rb") as opened:
             m.replace(SECOND)
-            m.fails(6, "ended with 3", "--in-place", "--check", "grep 7 {}/new/a && exit 3")
-            m.fails(6, "ended with 3", "--in-place", "--check", "grep 7 dest/new/a && exit 3")
+            m.fails(6, "command exited with status 3", "--in-place", "--check", "grep 7 {}/new/a && exit 3")
+            m.fails(6, "command exited with status 3", "--in-place", "--check", "grep 7 dest/new/a && exit 3")
             done = m.pull("--in-place", "--mode", "640", "--reload", "cp -r dest loaded")
             assert opened.read() == b"2", "a file is renamed, not overwritten"
         assert content(m.dest) == content(m.home / "loaded") == SECOND and done.stderr == ""

@@ -11,7 +11,7 @@ from lib.client import Client
 from lib.harness import Skipped, run, wait_for
 from lib.ports import free_port
 from system.pull.machine import REPORT, content
-from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
+from system.pull.service import LOGS_WENT_BACK, LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 LIVE = "--live", "pool=/pool", "--render", "tr -d ' \n\"{}'; echo"
 NGINX = "nginx -p . -c nginx.conf -e stderr"
@@ -55,7 +55,7 @@ def test_current_means_healthy_now():
             report = m.becomes("unhealthy", "health ended with 1", index=index)
             assert report["unhealthy"]["reason"] == "health ended with 1" and report["unhealthy"]["since"] > 1e9
             assert report["fails_since"] >= index
-            pull.says("Error:  dest: health ended with 1")
+            pull.says("Error:  dest: health command exited with status 1")
             (m.home / "sick").unlink()
             assert not {"unhealthy", "fails_since"} & set(m.becomes("current")) and m.loads() == "good,"
 
@@ -123,7 +123,7 @@ def test_going_back_restores_modes_and_owners():
             os.chown(m.dest / "private/password", 1234, 5678)
         before = rights()
         m.replace({"conf": "bad"})
-        assert WENT_BACK in m.pull(*service, "--reload", "! grep -q bad dest/conf || chmod 666 dest/conf", status=6).stderr
+        assert LOGS_WENT_BACK in m.pull(*service, "--reload", "! grep -q bad dest/conf || chmod 666 dest/conf", status=6).stderr
         assert content(m.dest) == good and rights() == before
         m.pull(*service, "--mode", "password=640", status=6)
         assert content(m.dest) == good and rights() == {**before, "private/password": (0o640, *before["private/password"][1:])}
@@ -233,7 +233,7 @@ def test_failed_check_names_an_empty_live_input():
     with Service() as m:
         m.store({"v": "1"})
         done = m.pull(*LIVE, "--optional", "/pool", "--check", "grep -q pool:. {}", status=6)
-        assert 'check ended with 1; "/pool": the live input is empty' in done.stderr
+        assert 'check command exited with status 1; "/pool": the live input is empty' in done.stderr
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import environment
 from system.pull.machine import REPORT, content
-from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
+from system.pull.service import LOGS_WENT_BACK, LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 
 def test_slow_run_has_failed():
@@ -138,7 +138,7 @@ def test_bad_change_is_refused_until_an_input_changes_or_sighup_comes():
             m.becomes("failed", REFUSED, index=good, refused=bad)
             assert m.loads() == "good,bad,good,bad,good," and content(m.dest) == b"good," and "probed" not in json.dumps(m.report())
         m.ask("DELETE", "/v2/keys/status/m")
-        assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr
+        assert LOGS_WENT_BACK + ", and refuses" in m.pull(*SERVICE, *SHORT, status=6).stderr
         with m.watch(*SERVICE, *SHORT, *REPORT, "--report-output") as pull:
             m.becomes("failed", REFUSED, refused=bad)
             assert m.loads().count("bad") == 2
@@ -165,7 +165,7 @@ def test_reload_that_fails_once_gets_a_second_attempt():
         m.settle("good,")
         with m.watch(*SERVICE, "--reload", "{ test -e once || ! touch once; } && " + SERVICE[1], *SHORT, *REPORT) as pull:
             m.becomes("current", index=m.store("new,"))
-            assert m.loads() == "good,good,new," and "reload ended with 1; went back" in pull.text()
+            assert m.loads() == "good,good,new," and "reload command exited with status 1; went back" in pull.text()
 
 
 def test_first_version_stays_until_it_passes():
@@ -230,7 +230,7 @@ def test_killed_during_the_reload_it_begins_again():
         m.store("bad,")
         m.pull(*SERVICE, "--reload", "kill -9 $PPID", *SHORT, status=-signal.SIGKILL)
         assert content(m.dest) == b"bad,"
-        assert WENT_BACK in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
+        assert LOGS_WENT_BACK in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
 
 
 def test_without_health_nothing_is_kept_and_damage_is_no_obstacle():
@@ -408,7 +408,7 @@ def test_single_pull_makes_the_second_attempt_in_its_next_run():
         m.store("bad,")
         assert "went back, and the next pull tries" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,"
         for _ in range(2):
-            assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
+            assert LOGS_WENT_BACK + ", and refuses" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
         m.pull(*SERVICE, *SHORT, "--health", "true")  # another option forgets the refusal
 
 

@@ -202,7 +202,7 @@ def test_single_pull_waits_for_its_time_and_checks_first():
             m.pull(*LOCK, *SERVICE, *SHORT)  # it has no files yet
             m.pull(*LOCK, *SERVICE, *SHORT)
             m.store("new,")
-            m.fails(6, "check ended with 1", *LOCK, "--check", "grep -q good {}", "--command-timeout", "0")
+            m.fails(6, "check command exited with status 1", *LOCK, "--check", "grep -q good {}", "--command-timeout", "0")
             m.fails(75, "the lock was not free within --command-timeout", *LOCK, "--command-timeout", "200ms")
             wait_for(lambda: "somebody holds it. To free the lock" in m.pull(*LOCK, "--command-timeout", "1", status=75).stderr,
                      "the holder is not named")

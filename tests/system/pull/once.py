@@ -147,20 +147,20 @@ def test_commands_that_fail():
     for old, new, path in (b"old", b"new", ""), ({"a": b"old"}, {"b": b"new"}, "/b"):
         with Machine() as m:
             index = m.store(old)
-            m.fails(6, "check ended with 3", "--check", "test -e dest && exit 3")
+            m.fails(6, "check command exited with status 3", "--check", "test -e dest && exit 3")
             m.pull(*RELOAD)
             m.replace(new)
-            m.fails(6, "check ended with 4", "--check", "grep -q new {}%s && ! grep -rq new dest && exit 4" % path)
-            m.fails(6, "check ended with 5", "--check", "grep -rq new dest && exit 5", *REPORT)
+            m.fails(6, "check command exited with status 4", "--check", "grep -q new {}%s && ! grep -rq new dest && exit 4" % path)
+            m.fails(6, "check command exited with status 5", "--check", "grep -rq new dest && exit 5", *REPORT)
             m.reports(index, "check ended with 5")
             m.replace(old)
             m.pull(*RELOAD)
             assert m.reloads() == 1
             m.replace(new)
-            assert "reload ended with 1" in m.pull("--check", 'test -e "{}"', "--reload", "false", status=6).stderr
+            assert "reload command exited with status 1" in m.pull("--check", 'test -e "{}"', "--reload", "false", status=6).stderr
             assert content(m.dest) == new
             m.replace(old)
-            m.fails(6, "check ended with signal 9", "--check", "kill -9 $$")
+            m.fails(6, "check command was killed by signal 9", "--check", "kill -9 $$")
             m.replace(new)
             m.pull(*RELOAD)
             assert m.reloads() == 2, "the reload stays due"
@@ -169,7 +169,7 @@ def test_commands_that_fail():
 def test_limits_of_commands():
     with Machine() as m:
         m.store("x" * 200000)
-        m.fails(6, "render ended with 1", "--render", "echo half; false")
+        m.fails(6, "render command exited with status 1", "--render", "echo half; false")
         m.fails(6, "more than 64 MiB", "--render", "yes")
 
         def times_out_with_children():

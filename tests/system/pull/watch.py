@@ -70,7 +70,7 @@ def test_failed_reload_is_retried_and_logged_once():
         index = m.store("1")
         with m.watch("--reload", "echo >>reloads; test $(wc -l <reloads) = 3", *REPORT) as pull:
             m.reports(index)
-            assert pull.text() == "Error:  dest: reload ended with 1\ndest: index %d\n" % index and m.index() == index + 2
+            assert pull.text() == "Error:  dest: reload command exited with status 1\ndest: index %d\n" % index and m.index() == index + 2
 
 
 def test_signal_during_a_check_restores_the_old_content():

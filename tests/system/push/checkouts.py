@@ -291,7 +291,7 @@ def test_a_document_onto_its_file_is_advised_raw(r):
     write(r.home, {"prod.yaml": "a: 1"})
     r.store({"prod.yaml": "a: 0"})
     refused(r, "@/prod.yaml is a value on the server; --format raw stores the file as one value", "prod.yaml", "@/prod.yaml")
-    assert "new.yaml becomes a directory of keys; --format raw" in r.ctl("push", "prod.yaml", "@/new.yaml").stderr
+    assert "new.yaml becomes a directory of keys; to store the file as it is" in r.ctl("push", "prod.yaml", "@/new.yaml").stderr
     assert r.ctl("push", "prod.yaml", "@/new.yaml").stderr == ""
 
 

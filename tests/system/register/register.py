@@ -76,7 +76,7 @@ def test_outages_are_outlived(_):
 def test_key_goes_after_three_failures_and_returns(m):
     with register(m, "/back", "v", "--health", Probe(m, "back", 0, 7, 7, 7, 0).command) as client:
         client.says("is registered", 2)
-        assert client.text().splitlines() == ["/back is registered", "The service has failed 3 times in a row: health ended with 7",
+        assert client.text().splitlines() == ["/back is registered", "The service has failed 3 times in a row: health command exited with status 7",
                                               "/back is removed", "/back is registered"]
         assert m.get("/back") == "v"
 

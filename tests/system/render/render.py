@@ -258,7 +258,7 @@ def test_check(r):
     prepare(r)
     done = offline(r, *LB2, "--check", "cd /; grep 8443 {}/site.conf")
     assert (done.stdout, done.stderr) == ("# site\nlisten 8443;\n", "listen 8443;\n")
-    assert "check ended with 1" in offline(r, *LB2, "--check", "grep 9 {}/site.conf", "my out", status=6).stderr
+    assert "check command exited with status 1" in offline(r, *LB2, "--check", "grep 9 {}/site.conf", "my out", status=6).stderr
     assert list(content(r.home / "my out")) == ["site.conf"]
     offline(r, *LB2, "--template", "@/site/site.conf.jq", "--check", 'test "$(basename {})" = site.conf')
 

@@ -25,7 +25,7 @@ def test_files_lose_the_suffix_and_get_mode_600(r):
     assert [(r.dest / name).stat().st_mode & 0o777 for name in ("site.key", "public")] == [0o600, 0o600]
     r.delivered(*DECRYPT, "--mode", "640", "@/a")
     assert (r.dest / "site.key").stat().st_mode & 0o777 == 0o640
-    r.fails(6, '"@/a/armored": decrypt ended with 3', "--decrypt", "exit 3", "@/a")
+    r.fails(6, '"@/a/armored": decrypt command exited with status 3', "--decrypt", "exit 3", "@/a")
     r.fails(1, '"@/a/armored": decrypt printed nothing', "--decrypt", "true", "@/a")
     r.store({"a/site.key": "twice"})
     r.fails(1, 'duplicate name: "site.key"', *DECRYPT, "@/a")

@@ -139,7 +139,7 @@ def test_a_first_line_sets_the_options_of_jinja(r):
     for text, line, said in [("trim_blocks: True\n\n{{ nope }}", 3, "'nope' is undefined"), ("trim_blocks: True\n{% if %}", 2, "Expected an"),
                              ("trim_block: True\nx", 1, "but not trim_block: True"), ("trim_blocks: 7\nx", 1, "but not trim_blocks: 7")]:
         r.store({"t/00.j2": "#jinja2: " + text})
-        assert said in r.fails(6, "@/t/00.j2:%d: Jinja ended with 1" % line, *TEMPLATES)
+        assert said in r.fails(6, "@/t/00.j2:%d: Jinja command exited with status 1" % line, *TEMPLATES)
 
 
 def test_the_filters_of_ansible_are_named_and_can_be_replaced(r):
@@ -191,7 +191,7 @@ def test_an_error_names_template_and_line(r):
         ("{% if a.b.title %}x{% endif %}", 1, "b.j2:1: UndefinedError: there is no key 'title'"),
     ]:
         r.store({"t/b.j2": text})
-        assert r.fails(6, "@/t/b.j2:%d: Jinja ended with 1; its output is on standard error" % line, *TEMPLATES).startswith(said)
+        assert r.fails(6, "@/t/b.j2:%d: Jinja command exited with status 1; its output is on standard error" % line, *TEMPLATES).startswith(said)
     r.store({"t/b.j2": "{{ a[a.b] }}"})
     for options, is_shown in ([], False), (["--report-output"], True):
         r.fails(6, "hunter2", "--report", "@/report", *options, *TEMPLATES)
@@ -205,11 +205,11 @@ def test_many_templates_keep_their_order_and_their_errors(r):
     assert rendered(r, "a: 1", templates) == templates
     for name in "30.j2", "21.j2":
         r.store({"t/" + name: "\n{{ nope }}"})
-        said = r.fails(6, "@/t/%s:2: Jinja ended with 1" % name, *TEMPLATES)
+        said = r.fails(6, "@/t/%s:2: Jinja command exited with status 1" % name, *TEMPLATES)
         assert said.startswith(name + ":2: UndefinedError") and said.count("UndefinedError") == 1, said
     # An endless template in the child must not hold up the error of an earlier one.
     r.store({"t/20.j2": "{{ nope }}", "t/21.j2": "{% for i in range(10 ** 15) %}{% endfor %}"})
-    r.fails(6, "@/t/20.j2:1: Jinja ended with 1", *TEMPLATES)
+    r.fails(6, "@/t/20.j2:1: Jinja command exited with status 1", *TEMPLATES)
 
 
 def test_no_template_is_imported_as_a_module(r):
@@ -244,7 +244,7 @@ def test_j2_is_used_if_no_python_has_jinja(r):
 def test_a_python_that_dies_or_hangs_fails_the_round(r):
     use_programs(r, python3='printf "ready\\nbytes 1\\nabytes 9\\nb"; eval "$END"')
     r.store({"a.yaml": "a: 1", "t/a.j2": "a", "t/b.j2": "b"})
-    for end, message in ("kill -9 $$", '"@/t/b.j2": Jinja ended with signal 9'), ("exit 0", '"@/t/b.j2": Jinja has ended too early'):
+    for end, message in ("kill -9 $$", '"@/t/b.j2": Jinja command was killed by signal 9'), ("exit 0", '"@/t/b.j2": Jinja has ended too early'):
         r.fails(6, message, *TEMPLATES, env={**r.env, "END": end})
     r.fails(6, "Jinja was killed", "--command-timeout", "50ms", *TEMPLATES, env={**r.env, "END": shutil.which("sleep") + " 1000"})
 

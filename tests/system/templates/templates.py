@@ -72,12 +72,12 @@ def test_faults_leave_the_files(r):
              "copied/a.tmpl": "echo a"})
     assert r.delivered(*SHELL, "--template", "@/good", "@/a.yaml") == {"a": b"a\n"}
     for status, name, message in [
-        (6, "fails", '"@/fails/b.j2": render ended with 3'), (1, "blank", '"@/blank/a.j2": render printed nothing; use --allow-empty'),
+        (6, "fails", '"@/fails/b.j2": render command exited with status 3'), (1, "blank", '"@/blank/a.j2": render printed nothing; use --allow-empty'),
         (1, "twice", 'duplicate name: "a"'), (1, "hidden", "makes no file"), (1, "dots", '"@/dots/.."'), (1, "deep", '"@/deep/d/d'),
         (1, "copied", '"@/copied": --render has run on no file'), (4, "none", '"@/none": the key of --template is missing'),
     ]:
         r.fails(status, message, *SHELL, "--template", "@/" + name, "@/a.yaml")
-    r.fails(6, "render ended with 127" + HINT, "--render", "no-such-program", "@/a.yaml")
+    r.fails(6, "render command exited with status 127" + HINT, "--render", "no-such-program", "@/a.yaml")
     r.fails(1, "must end in .j2 or .jq", "--template", "@/twice/a", "@/a.yaml")
     r.fails(6, '"@/good/a.j2": no python3 has Jinja2; install the package python3-jinja2', "--template", "@/good", "@/a.yaml",
             env={**r.env, "PATH": str(r.tmp)})
@@ -92,7 +92,7 @@ def test_report_output_adds_the_last_line_of_a_template(r):
         ([], '"@/t": render ended with 3' + HINT), (["--report-output"], '"@/t": render ended with 3: last'),
         (["--report-output", "--layer", "s=@/s.age", "--decrypt", "echo plain >&2; false"], '"@/s.age": decrypt ended with 1' + HINT),
     ]:
-        r.fails(6, error, *SHELL, *options, "--report", "@/report", "--template", "@/t", "@/a.yaml")
+        r.fails(6, error.replace("ended with", "command exited with status"), *SHELL, *options, "--report", "@/report", "--template", "@/t", "@/a.yaml")
         assert json.loads(r.member.get(r.key + "/report"))["error"].replace(r.key, "@") == error
 
 

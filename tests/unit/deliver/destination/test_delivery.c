@@ -51,9 +51,9 @@ TEST(prober_has_the_status_and_the_last_line)
     static const struct {
         const char *command, *failure, *line;
     } cases[] = {
-        {"echo 1; printf '2\\r\\n\\n'; exit 22", "health ended with 22", "2"},
-        {"seq 50000 >&2; kill -9 $$", "health ended with signal 9", "50000"},
-        {"printf 'a\\033b'; false", "health ended with 1", "\"a\\x1bb\""},
+        {"echo 1; printf '2\\r\\n\\n'; exit 22", "health command exited with status 22", "2"},
+        {"seq 50000 >&2; kill -9 $$", "health command was killed by signal 9", "50000"},
+        {"printf 'a\\033b'; false", "health command exited with status 1", "\"a\\x1bb\""},
         {"cat", "", ""},
     };
     struct prober p = {0};

@@ -106,7 +106,7 @@ TEST(an_outage_ends_it_only_if_it_lasts, .times = 2)
     EXPECT(_i == 0 ? EXIT_FINE : EXIT_CONNECTION,
            _i == 0 ? "trying on a\na passed\n"
                    : "trying on a\na is not back yet; it goes back by itself\n"
-                     "the servers do not answer, so the trial is over",
+                     "no server responds, so the trial is over",
            {.name = "a"});
 }
 

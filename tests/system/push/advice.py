@@ -1,0 +1,163 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""advice.py [TEST...] - a user makes a mistake with push or pull, does what the message says, and reaches the goal.
+
+The commands and options come from the messages, so advice that is refused, or leads elsewhere, fails here."""
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import tempfile
+
+from lib.harness import PATIENCE_S, needs, run, wait_for
+from lib.member import environment
+from system.pull.machine import REPORT, Machine, content
+from system.rollout.machines import on_a_terminal
+
+YAML = r"printf '# kept\nport: 80\n' >app.yaml"
+SPLIT = YAML + "; copse push app.yaml /app.yaml"
+HAS_YAML = "copse pull /app.yaml out && cmp app.yaml out"
+REPO = "mkdir d; echo 1 >d/a"
+GIT = REPO + "; git init -q d; git -C d add a"
+
+
+class User:
+    """Types into a shell, in an empty directory and with an empty store."""
+
+    def __init__(self, m, setup):
+        self.function = 'copse() { %s "$@"; }\n' % shlex.join(m.ctl_words())
+        self.home = tempfile.mkdtemp(dir=m.dir)
+        for node in m.node("/").get("nodes", []):
+            m.ctl("rm", "-r", node["key"])
+        self.does(setup)
+
+    def types(self, line):
+        return subprocess.run(["sh", "-ec", self.function + line], cwd=self.home, env=environment(), stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+
+    def does(self, line):
+        done = self.types(line)
+        assert done.returncode == 0, (line, done.stderr)
+        return done
+
+    def is_told(self, line, pattern):
+        said = self.types(line).stderr
+        found = re.search(pattern, said, re.M)
+        assert found, (line, said)
+        return found.group(1)
+
+    def follows(self, advice, goal):
+        said = self.does(advice).stderr
+        assert said == "", (advice, said)
+        self.does(goal)
+
+
+def test_commands_work_as_they_stand():
+    with Machine() as m:
+        for setup, mistake, goal in (
+            ("echo a >a.conf; echo b >b.conf", "copse push a.conf /site/", "copse push b.conf /site/b.conf; copse get /site/a.conf"),
+            ("echo a >a.conf", "copse push --dry-run a.conf /site/", "copse get /site/a.conf"),
+            ("echo a >a.conf; copse set /site b", "copse push --dry-run a.conf /site/", "copse get /site/a.conf"),
+            ("echo a >\"-it's \\$x\"", "copse push -- -it* '/my site/'", "copse pull '/my site' out; cmp ./-it* out/-it*"),
+            (YAML, "copse push --format raw app.yaml /site/", "copse pull /site out; cmp app.yaml out/app.yaml"),
+            (YAML, "copse push app.yaml /app.yaml", HAS_YAML),
+            (SPLIT, "copse push --format raw app.yaml /app.yaml", HAS_YAML),
+            ("head -c 9000000 /dev/urandom >big", "copse push big /big", "copse pull /big out; cmp big out"),
+            (REPO + "; copse set /d/a/b 1; copse set /d/other 1", "copse push d /d", "copse push d /d; copse get /d/other"),
+            (REPO + "; copse set /top/d 1", "copse push . /top", "copse push . /top"),
+            (REPO + "; copse mkdir --ttl 900 /d", "copse push d /d", 'test -z "$(copse push d /d 2>&1 >/dev/null)"; copse get /d/a'),
+        ):
+            user = User(m, setup)
+            user.follows(user.is_told(mistake, r": (copse .*)$"), goal)
+
+
+def add_options(rows):
+    """The options of the message go where the command has %s."""
+    with Machine() as m:
+        for setup, command, goal in rows:
+            user = User(m, setup)
+            options = user.is_told(command % "", r";.*?((?: --format \w+| --[a-z-]+)+)")
+            user.follows(command % options, goal)
+
+
+def test_options_mend_the_command():
+    add_options((
+        (YAML + "; copse set /app.yaml old", "copse push %s app.yaml /app.yaml", HAS_YAML),
+        ("echo 'a: [' >app.yaml", "copse push %s app.yaml /app", "copse get /app"),
+        ("echo '[1]' >app.yaml", "copse push %s app.yaml /app.yaml", HAS_YAML),
+        ("echo 'a/b: 1' >app.yaml", "copse push %s app.yaml /app.yaml", HAS_YAML),
+        ("echo A=1 >.env.prod", "copse push %s .env.prod /env", "copse get /env/A"),
+        (REPO + "; copse set /d 1", "copse push %s d /d", "copse get /d/a"),
+        ("mkdir d", "copse push %s d /d", "copse ls /d"),
+        (":", "copse push --format raw %s - /k", "copse get /k"),
+        (REPO + "; echo 2 >b; ln -s ../b d/b", "copse push %s d /d", "copse get /d/b"),
+        (SPLIT + "; touch out", "copse pull %s /app.yaml out", "grep port out"),
+        ("copse mkdir /d", "copse pull %s /d out", "test -d out"),
+        (SPLIT, "copse pull --render true %s /app.yaml out", "test -f out"),
+        (SPLIT + "; copse set /b.yaml 'port: 81'", "copse pull --format env --layer /b.yaml %s /app.yaml out", "grep 81 out"),
+    ))
+
+
+def test_options_mend_the_push_of_a_checkout():
+    needs("git")
+    add_options([(GIT + "; echo key >d/.gitignore; echo 1 >d/key", "copse push --dry-run %s d /d >plan", "grep /d/a plan; ! grep key plan")])
+
+
+def test_parts_of_commands_lead_to_the_goal():
+    with Machine() as m:
+        for setup, mistake, pattern, then, goal in (
+            ("echo a >a.conf; copse mkdir /site", "copse push a.conf /site/", r"push to (\S+);", "copse push a.conf %s", "copse get /site/a.conf"),
+            (SPLIT + "; touch out", "copse pull /app.yaml out", "push it again with (.*)", "copse push %s app.yaml /app.yaml", HAS_YAML),
+            (SPLIT + "; copse pull /app.yaml out; copse push --format raw --delete app.yaml /app.yaml", "copse pull /app.yaml out",
+             r"(\w+): is .* move the directory away", "mv %s old", HAS_YAML),
+            ("echo 'a: []' >app.yaml", "copse push app.yaml /app", r"(--format \w+) .* new key", "copse push %s app.yaml /app.yaml", HAS_YAML),
+            ("seq -f 'k%g: 1' 4097 >app.yaml", "copse push app.yaml /app.yaml", r"(--format \w+)", "copse push %s app.yaml /app.yaml", HAS_YAML),
+            ("copse set /k v", "copse pull /k -", "run: (.*) KEY", "%s /k >out", "grep v out"),
+            (SPLIT, "copse pull --layer /no /app.yaml out", r"name it with (\S+)", "copse pull --layer /no %s /no /app.yaml out", "test -d out"),
+        ):
+            user = User(m, setup)
+            user.follows(then % user.is_told(mistake, pattern), goal)
+
+
+def test_no_command_is_advised_that_cannot_work():
+    with Machine() as m:
+        user = User(m, "head -c 10485761 /dev/zero >big")
+        assert user.is_told("copse push big /big", "written\n(.*)") == "No value can be that large, so compress or split the file."
+
+
+def test_a_slash_after_a_directory_gets_no_warning():
+    with Machine() as m:
+        User(m, REPO + ";" + YAML).follows("copse push d /d/; copse push app.yaml /app/", "copse get /d/a; copse get /app/port")
+
+
+def test_an_edit_by_hand_is_undone_as_advised():
+    with Machine() as m:
+        index = m.store("one")
+        with m.watch(*REPORT, "--heartbeat", "100ms") as pull:
+            m.reports(index)
+            m.dest.write_text("by hand")
+            pull.says("changed by hand; the edit stays until")
+            m.reports(index, "changed by hand; the next round repairs it")  # as released
+            wait_for(lambda: "send SIGHUP" in m.ctl("rollout", status=5).stderr, "rollout gives no advice")
+            assert content(m.dest) == b"by hand"
+            pull.send_signal(signal.Signals[re.search(r"send (SIG\w+)", pull.text()).group(1)])
+            wait_for(lambda: content(m.dest) == b"one", "the edit stays")
+
+
+def test_pull_tells_people_whether_it_has_written():
+    with Machine() as m, tempfile.TemporaryFile("w+") as journal:
+        line, words = "dest: index %d" % m.store("one"), m.ctl_words("pull", "--health", "true", "--bake", "100ms", "/web", "dest")
+        for end in ", written", ", unchanged":
+            assert on_a_terminal(words, cwd=m.home)[1].splitlines()[-1] == line + end
+        env = environment(JOURNAL_STREAM="{0.st_dev}:{0.st_ino}".format(os.fstat(journal.fileno())))
+        subprocess.run(words, cwd=m.home, env=env, stdout=journal, check=True)
+        journal.seek(0)
+        assert journal.read() == line + ", unchanged\n"
+        script = m.pull(env=env)
+        assert (script.stdout, script.stderr) == (line + "\n", "")
+
+
+if __name__ == "__main__":
+    sys.exit(run())
