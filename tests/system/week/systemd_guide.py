@@ -38,7 +38,7 @@ def the_guide_works_as_typed():
     for host in "test1", "web1", "web2":
         write(host, "/etc/systemd/system/app.service", APP_UNIT)
     type_guide(read_guide(), HOME, os.environ)
-    os.environ.update(sign_in(HOME + "/cluster/admin/env"), **GIT)
+    os.environ.update(sign_in(HOME + "/prod/admin/env"), **GIT)
     os.chdir(HOME + "/repo")
 
 
@@ -142,7 +142,7 @@ def a_daemon_that_a_locked_reload_starts_outlives_pull():
 def logs_are_rotated():
     on("m1", "cp %s/contrib/systemd/copse.logrotate /etc/logrotate.d/copse" % DOCUMENTS)
     on("m1", "echo COPSE_ACCESS_LOG=/var/log/copse/access.log >>/etc/default/copse && systemctl restart copse")
-    is_logged = "curl -s --cacert ../cluster/ca.pem https://10.0.0.1:2379/v2/keys && " + ssh("m1", "test -s /var/log/copse/access.log")
+    is_logged = "curl -s --cacert ../prod/ca.pem https://10.0.0.1:2379/v2/keys && " + ssh("m1", "test -s /var/log/copse/access.log")
     eventually(is_logged)
     on("m1", "logrotate --force /etc/logrotate.d/copse && test -s /var/log/copse/access.log.1")
     eventually(is_logged)

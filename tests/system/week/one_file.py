@@ -1,0 +1,49 @@
+#!/usr/bin/env python3
+# suites: slow
+"""doc/one-file.md, as it is typed. Scripts stand in for ssh and systemd."""
+import os
+import pathlib
+import sys
+
+from lib import page, quick_passwords
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
+from lib.lan import Impossible, Lan
+
+MACHINES = {"web%d" % n: "10.0.0.1%d" % n for n in range(1, 6)}
+APP = """#!/bin/sh
+trap 'kill $!; exit 0' TERM
+cat /etc/app.conf
+sleep 3600 &
+echo $$ >"$2"
+wait
+"""
+
+
+def test_the_page_works_as_typed(lan):
+    steps = page.steps_of(pathlib.Path(os.environ["TOP_SRCDIR"], "doc/one-file.md").read_text(encoding="utf-8"))
+    outputs, ended = page.outputs_of(steps, lan.top, lan.environment(), page.SamePorts(), 3 * PATIENCE_S)
+    wrong = [(step.command, output) for step, output in page.wrong_steps(steps, outputs)]
+    assert ended and not wrong, wrong
+    loads = "workers = 4\nworkers = 8\nworkers = 4\n"
+    assert all(lan.machines[host].log("app").startswith(loads) for host in MACHINES)
+    wait_for(lambda: lan.machines["web3"].log("app") == loads + "workers = 4\n", "the restored file is not loaded")
+
+
+def main():
+    quick_passwords.use()
+    with Lan() as lan:
+        (lan.top / "bin/copse").unlink()
+        page.write_patient_copse(lan.top / "bin/copse")
+        lan.write("units/app", APP).chmod(0o755)
+        try:
+            lan.connect()
+            lan.add("10.0.0.1")
+            for host, address in MACHINES.items():
+                lan.add(host, address)
+        except Impossible as why:
+            raise Skipped(why) from why
+        return run(args=[lan])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
