@@ -18,6 +18,11 @@ enum peer_refusal {
     REFUSAL_TWIN,  /* two processes call with its id, and push each other out */
 };
 
+struct api_certificate {
+    int64_t end_s; /* since 1970; 0 without TLS */
+    const char *file, *remedy;
+};
+
 struct rollback_steps;
 
 #define API_NOT_CAUGHT_UP UINT64_MAX
@@ -42,6 +47,11 @@ struct api {
     /* The founding id with which member ID was last refused, or 0. May be NULL. Any thread. */
     uint64_t (*refused_founding_id)(void *peers, uint64_t id);
     void *peers;
+    /* This member's certificate or CA that expires first. May be NULL. Any thread. */
+    struct api_certificate (*first_certificate)(const void *certificates);
+    const void *certificates;
+    bool would_found_alone;  /* without its data, it would found a cluster of its own */
+    bool bypasses_cert_auth; /* other hosts reach a plain URL, despite --client-cert-auth */
     const char *listen_peer_urls; /* for people; NULL: none */
     const struct span *peer_urls; /* advertised; none unless the settings name them */
     unsigned n_peer_urls;

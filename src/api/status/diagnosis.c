@@ -9,9 +9,32 @@
 #define HOUR_S INT64_C(3600)
 #define DAY_S  (24 * HOUR_S)
 
-/* A check that finds nothing leaves the kind NULL. */
+const char *const diagnosis_kind_names[PROBLEM_KINDS] = {
+    [PROBLEM_ADDRESS] = "address",
+    [PROBLEM_CERTIFICATE] = "certificate",
+    [PROBLEM_CERTIFICATE_REFUSED] = "certificate_refused",
+    [PROBLEM_DISK] = "disk",
+    [PROBLEM_DISK_HANGS] = "disk_hangs",
+    [PROBLEM_EVEN_MEMBERS] = "even_members",
+    [PROBLEM_LAG] = "lag",
+    [PROBLEM_LOG_GONE] = "log_gone",
+    [PROBLEM_MEMORY] = "memory",
+    [PROBLEM_NO_LEADER] = "no_leader",
+    [PROBLEM_OTHER_DATA] = "other_data",
+    [PROBLEM_REFUSED] = "refused",
+    [PROBLEM_SLOW_DISK] = "slow_disk",
+    [PROBLEM_STARTING] = "starting",
+    [PROBLEM_TWIN] = "twin",
+    [PROBLEM_UNHEARD] = "unheard",
+    [PROBLEM_UNKNOWN] = "unknown",
+    [PROBLEM_UNREACHABLE] = "unreachable",
+    [PROBLEM_UNSTARTED] = "unstarted",
+    [PROBLEM_VERSIONS] = "versions",
+};
+
+/* A check that finds nothing leaves the kind PROBLEM_NONE. */
 struct problem {
-    const char *kind;
+    enum problem_kind kind;
     struct buf message, remedy;
 };
 
@@ -45,12 +68,12 @@ static void add_name(struct buf *b, const struct survey_member *m)
 static void explain_refusal(const struct survey *s, enum peer_refusal refusal, struct problem *p)
 {
     if (refusal == REFUSAL_OTHER) {
-        p->kind = "refused";
+        p->kind = PROBLEM_REFUSED;
         buf_lit(&p->message, " runs, but refuses calls from ");
         buf_lit(&p->remedy, "Search the log for peer.refused, which has the reason. Does each "
                             "member have its own data directory?");
     } else {
-        p->kind = "certificate_refused";
+        p->kind = PROBLEM_CERTIFICATE_REFUSED;
         buf_printf(&p->message, " runs, but %s ",
                    refusal == REFUSAL_ITS_CERTIFICATE ? "its certificate is refused by"
                                                       : "refuses the certificate of");
@@ -73,42 +96,42 @@ static void offer_command(const struct survey *s, const struct survey_member *m,
 static void check_state(const struct survey *s, const struct survey_member *m, struct problem *p)
 {
     if (m->refusal == REFUSAL_TWIN) {
-        p->kind = "twin";
+        p->kind = PROBLEM_TWIN;
         buf_lit(&p->message, " runs twice: two processes call with its id");
         buf_lit(&p->remedy, "Stop the one that does not listen at ");
         roll_join_urls(&p->remedy, m->row->info.peer_urls, m->row->info.n_peer_urls, ",");
         buf_lit(&p->remedy, ". The other members log the addresses as peer.twin.");
     } else if (m->refusal == REFUSAL_ETCD) {
-        p->kind = "refused";
+        p->kind = PROBLEM_REFUSED;
         buf_lit(&p->message, " still runs etcd, which cannot be in one cluster with copse");
         buf_lit(&p->remedy, "Stop etcd there, and continue the move as in from-etcd.md. If it does "
                             "not run etcd, its peer URL is the client URL of some server.");
     } else if (m->refusal != REFUSAL_NONE) {
         explain_refusal(s, m->refusal, p);
     } else if (m->only_calls) {
-        p->kind = "address";
+        p->kind = PROBLEM_ADDRESS;
         buf_lit(&p->message, " runs, but cannot be reached at ");
         roll_join_urls(&p->message, m->row->info.peer_urls, m->row->info.n_peer_urls, ",");
         buf_lit(&p->remedy, "Check its network.");
         offer_command(s, m, " If it has moved: copse member update", " URL", p);
     } else if (m->state == SURVEY_UNREACHABLE) {
-        p->kind = "unreachable";
+        p->kind = PROBLEM_UNREACHABLE;
         buf_lit(&p->message, " has been unreachable for ");
         add_duration(&p->message, (int64_t)m->unreachable_s);
         buf_lit(&p->remedy, "Start it, or check its network.");
         offer_command(s, m, " If it is lost: copse member remove", "", p);
     } else if (m->state == SURVEY_UNSTARTED) {
-        p->kind = "unstarted";
+        p->kind = PROBLEM_UNSTARTED;
         buf_lit(&p->message, " was added but has not started");
         buf_lit(&p->remedy, "Start it with --initial-cluster-state existing");
         offer_command(s, m, ", or: copse member remove", "", p);
     } else if (m->state == SURVEY_STARTING) {
-        p->kind = "starting";
+        p->kind = PROBLEM_STARTING;
         buf_lit(&p->message, " is starting, and serves no requests yet");
         buf_lit(&p->remedy,
                 "Ask again in a few seconds. If it stays so, its /readyz has the reason.");
     } else if (m->state == SURVEY_UNKNOWN) {
-        p->kind = "unknown";
+        p->kind = PROBLEM_UNKNOWN;
         buf_lit(&p->message, " has not been heard from yet");
         buf_lit(&p->remedy, "Ask again in a few seconds, or ask the leader.");
     }
@@ -117,7 +140,7 @@ static void check_state(const struct survey *s, const struct survey_member *m, s
 static void check_progress(const struct survey_member *m, struct problem *p)
 {
     if (m->condition & AILMENT_UNHEARD) {
-        p->kind = "unheard";
+        p->kind = PROBLEM_UNHEARD;
         buf_lit(&p->message, " hears the leader, but cannot call it");
         buf_lit(&p->remedy, "Check its network and firewall. Its log has the reason as "
                             "peer.unreachable.");
@@ -130,7 +153,7 @@ static void check_progress(const struct survey_member *m, struct problem *p)
         buf_printf(&p->message, " is %" PRIu64 " log entries behind", m->status.lag);
     else
         return;
-    p->kind = "lag";
+    p->kind = PROBLEM_LAG;
     buf_lit(&p->remedy, "If it does not catch up, check its disk and its network.");
 }
 
@@ -174,7 +197,7 @@ static void check_data(const struct survey *s, const struct survey_member *m, st
     uint64_t side = 0;
     bool is_founding = (m->status.report.troubles & TROUBLE_OTHER_FOUNDING) != 0;
     unsigned side_size = is_founding ? count_largest_side(s, &side) : 0;
-    p->kind = "other_data";
+    p->kind = PROBLEM_OTHER_DATA;
     buf_lit(&p->message, " serves no requests, because its data differs from that of ");
     add_other_side(&p->message, s, side);
     if (is_founding)
@@ -202,12 +225,12 @@ static void check_data(const struct survey *s, const struct survey_member *m, st
 static void check_log(const struct survey *s, const struct survey_member *m, struct problem *p)
 {
     if (m->condition & AILMENT_DISK_HANGS) {
-        p->kind = "disk_hangs";
+        p->kind = PROBLEM_DISK_HANGS;
         buf_lit(&p->message, " stores no writes, because its disk hangs");
         buf_lit(&p->remedy,
                 "Check the disk with dmesg and iostat. Stop no other member meanwhile.");
     } else if (m->condition & AILMENT_LOG_GONE) {
-        p->kind = "log_gone";
+        p->kind = PROBLEM_LOG_GONE;
         buf_lit(&p->message, " has lost files of its log: a restart would lose its data");
         buf_lit(
             &p->remedy,
@@ -221,7 +244,7 @@ static void check_log(const struct survey *s, const struct survey_member *m, str
             buf_lit(&p->remedy, "start any member that is down, and ask again. If none is down, "
                                 "restore that backup.");
     } else if (m->condition & AILMENT_SLOW_DISK) {
-        p->kind = "slow_disk";
+        p->kind = PROBLEM_SLOW_DISK;
         buf_lit(&p->message, " has a slow disk: its syncs take more than a second");
         buf_lit(&p->remedy, "Find with iostat what else uses the disk, or give the log its own "
                             "disk with --wal-dir.");
@@ -238,9 +261,9 @@ static void check_memory(const struct member_report *r, struct problem *p)
                    percent);
     else
         return;
-    p->kind = "memory";
-    buf_lit(&p->remedy,
-            "Delete keys, keep less history, or restart it with a higher --max-memory.");
+    p->kind = PROBLEM_MEMORY;
+    buf_lit(&p->remedy, "Delete keys (copse du finds the largest), keep less history, or restart "
+                        "it with a higher --max-memory.");
 }
 
 static void check_disk(const struct survey_member *m, struct problem *p)
@@ -253,23 +276,32 @@ static void check_disk(const struct survey_member *m, struct problem *p)
                    r->disk_free_bytes >> 20);
     else
         return;
-    p->kind = "disk";
+    p->kind = PROBLEM_DISK;
     buf_lit(&p->remedy, "Make room on the disk, but delete nothing in the data directory.");
 }
 
-static void check_certificate(const struct member_report *r, int64_t now_s, struct problem *p)
+/* Reports carry only the time, so a member can name only its own file. */
+static void check_certificate(const struct survey *s, const struct survey_member *m,
+                              struct problem *p)
 {
-    if (r->certificate_end_s == 0 ||
-        r->certificate_end_s > now_s + DIAGNOSIS_CERTIFICATE_DAYS * DAY_S)
+    struct api_certificate first = {.end_s = m->status.report.certificate_end_s,
+                                    .remedy = "Renew it. In that member's log, tls.expires or "
+                                              "tls.expired names the file, and says how."};
+    if (m->row->id == s->self && s->api->first_certificate != NULL)
+        first = s->api->first_certificate(s->api->certificates);
+    int64_t now_s = s->wall_ns / NS_PER_S;
+    if (first.end_s == 0 || first.end_s > now_s + DIAGNOSIS_CERTIFICATE_DAYS * DAY_S)
         return;
-    p->kind = "certificate";
-    if (r->certificate_end_s <= now_s) {
+    p->kind = PROBLEM_CERTIFICATE;
+    if (first.end_s <= now_s) {
         buf_lit(&p->message, " has an expired certificate");
     } else {
         buf_lit(&p->message, " has a certificate that expires in ");
-        add_duration(&p->message, r->certificate_end_s - now_s);
+        add_duration(&p->message, first.end_s - now_s);
     }
-    buf_lit(&p->remedy, "Replace the certificate files. No restart is needed.");
+    if (first.file != NULL)
+        buf_printf(&p->message, ": %s", first.file);
+    buf_span(&p->remedy, span_of(first.remedy));
 }
 
 /* ---- the cluster ---- */
@@ -279,7 +311,7 @@ static void check_leader(const struct survey *s, struct problem *p)
     /* With other data, this member ignores any leader. */
     if (s->leader != 0 || (s->own_condition & AILMENT_OTHER_DATA))
         return;
-    p->kind = "no_leader";
+    p->kind = PROBLEM_NO_LEADER;
     buf_lit(&p->message, "there is no leader");
     if (s->voters_up >= s->majority && (s->own_condition & AILMENT_SLOW_DISK))
         buf_lit(&p->remedy,
@@ -344,7 +376,7 @@ static void check_versions(const struct survey *s, struct problem *p)
         if (version == NULL)
             continue;
         if (previous != NULL && strcmp(previous, version) != 0)
-            p->kind = "versions";
+            p->kind = PROBLEM_VERSIONS;
         buf_span(&p->message, previous == NULL ? SPAN("versions differ: ") : SPAN(", "));
         add_name(&p->message, &s->members[i]);
         buf_printf(&p->message, " runs %s", version);
@@ -357,7 +389,7 @@ static void check_size(const struct survey *s, struct problem *p)
 {
     if (s->leader == 0 || s->roll.n == 0 || s->roll.n % 2 != 0)
         return;
-    p->kind = "even_members";
+    p->kind = PROBLEM_EVEN_MEMBERS;
     buf_printf(&p->message, "%u members survive no more failures than %u", s->roll.n,
                s->roll.n - 1);
     buf_lit(&p->remedy, "Add or remove one member.");
@@ -382,23 +414,31 @@ static void add_verdict(struct buf *b, const struct survey *s)
 
 /* Lists the problem if there is one, and clears it for the next check. `m` is the member that it is
  * about, or NULL. */
-static void report(struct buf *list, const struct survey_member *m, struct problem *p)
+static void list_problem(struct buf *list, const struct survey_member *m, struct problem *p)
 {
-    if (p->kind != NULL) {
+    if (p->kind != PROBLEM_NONE) {
         struct buf message = {0};
         if (m != NULL)
             add_name(&message, m);
         buf_span(&message, buf_as_span(&p->message));
         api_json_comma(list);
-        buf_printf(list, "{\"kind\":\"%s\"", p->kind);
+        buf_printf(list, "{\"kind\":\"%s\"", diagnosis_kind_names[p->kind]);
         api_json_text(list, "message", buf_as_span(&message));
         api_json_text(list, "remedy", buf_as_span(&p->remedy));
+        if (m != NULL)
+            buf_printf(list, ",\"member\":\"%" PRIx64 "\"", m->row->id);
         buf_char(list, '}');
         buf_fini(&message);
     }
-    p->kind = NULL;
+    p->kind = PROBLEM_NONE;
     buf_fini(&p->message);
     buf_fini(&p->remedy);
+}
+
+static void report(struct diagnosis *d, const struct survey_member *m, struct problem *p)
+{
+    d->counts[p->kind]++;
+    list_problem(&d->problems, m, p);
 }
 
 void diagnosis_make(struct diagnosis *d, const struct survey *s)
@@ -407,35 +447,35 @@ void diagnosis_make(struct diagnosis *d, const struct survey *s)
     *d = (struct diagnosis){0};
     add_verdict(&d->verdict, s);
     check_leader(s, &p);
-    report(&d->problems, NULL, &p);
+    report(d, NULL, &p);
     for (unsigned i = 0; i < s->roll.n; i++) {
         const struct survey_member *m = &s->members[i];
         check_state(s, m, &p);
-        report(&d->problems, m, &p);
+        report(d, m, &p);
         check_progress(m, &p);
-        report(&d->problems, m, &p);
+        report(d, m, &p);
         if (!m->status.has_report)
             continue;
         check_data(s, m, &p);
-        report(&d->problems, m, &p);
+        report(d, m, &p);
         check_log(s, m, &p);
-        report(&d->problems, m, &p);
+        report(d, m, &p);
         check_memory(&m->status.report, &p);
-        report(&d->problems, m, &p);
+        report(d, m, &p);
         check_disk(m, &p);
-        report(&d->problems, m, &p);
-        check_certificate(&m->status.report, s->wall_ns / NS_PER_S, &p);
-        report(&d->problems, m, &p);
+        report(d, m, &p);
+        check_certificate(s, m, &p);
+        report(d, m, &p);
     }
     check_versions(s, &p);
-    report(&d->problems, NULL, &p);
+    report(d, NULL, &p);
     check_size(s, &p);
-    report(&d->problems, NULL, &p);
+    report(d, NULL, &p);
     d->is_healthy = d->problems.len == 0;
     /* This is only a warning: a single server works at any peer URL. */
     if (diagnosis_has_moved(s->api, &p.message, &p.remedy))
-        p.kind = "address";
-    report(&d->problems, NULL, &p);
+        p.kind = PROBLEM_ADDRESS;
+    list_problem(&d->problems, NULL, &p);
 }
 
 void diagnosis_fini(struct diagnosis *d)

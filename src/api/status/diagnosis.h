@@ -8,10 +8,39 @@
 /* Free disk space that a member should have besides the room for one snapshot. */
 #define DIAGNOSIS_DISK_BYTES (UINT64_C(256) << 20)
 
+/* A new kind raises the alert CopseProblem by itself. */
+enum problem_kind {
+    PROBLEM_NONE,
+    PROBLEM_ADDRESS,
+    PROBLEM_CERTIFICATE,
+    PROBLEM_CERTIFICATE_REFUSED,
+    PROBLEM_DISK,
+    PROBLEM_DISK_HANGS,
+    PROBLEM_EVEN_MEMBERS,
+    PROBLEM_LAG,
+    PROBLEM_LOG_GONE,
+    PROBLEM_MEMORY,
+    PROBLEM_NO_LEADER,
+    PROBLEM_OTHER_DATA,
+    PROBLEM_REFUSED,
+    PROBLEM_SLOW_DISK,
+    PROBLEM_STARTING,
+    PROBLEM_TWIN,
+    PROBLEM_UNHEARD,
+    PROBLEM_UNKNOWN,
+    PROBLEM_UNREACHABLE,
+    PROBLEM_UNSTARTED,
+    PROBLEM_VERSIONS,
+    PROBLEM_KINDS
+};
+
+extern const char *const diagnosis_kind_names[PROBLEM_KINDS];
+
 struct diagnosis {
     bool is_healthy;
     struct buf verdict;
-    struct buf problems; /* JSON objects with commas in between; empty if all is well */
+    struct buf problems;            /* JSON objects with commas in between; empty if all is well */
+    unsigned counts[PROBLEM_KINDS]; /* of the problems that need action */
 };
 
 void diagnosis_make(struct diagnosis *d, const struct survey *s);

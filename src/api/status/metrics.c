@@ -3,6 +3,7 @@
 #include "api/status/metrics.h"
 
 #include "api/common/admit.h"
+#include "api/status/diagnosis.h"
 #include "base/proto/compat.h"
 #include "base/metric.h"
 #include "storage/disk/wal.h"
@@ -207,6 +208,21 @@ static void health(struct buf *b, unsigned condition)
                    (condition & row->ailment) != 0);
 }
 
+static void problems(struct buf *b, const struct api_call *call)
+{
+    struct survey s;
+    struct diagnosis d;
+    survey_take(&s, call);
+    diagnosis_make(&d, &s);
+    metric_head(b, "copse_problems", "gauge",
+                "Problems that this member sees in the cluster. copse status explains them.");
+    for (enum problem_kind kind = PROBLEM_NONE + 1; kind < PROBLEM_KINDS; kind++)
+        buf_printf(b, "copse_problems{kind=\"%s\"} %u\n", diagnosis_kind_names[kind],
+                   d.counts[kind]);
+    diagnosis_fini(&d);
+    roll_fini(&s.roll);
+}
+
 void metrics_handle(const struct api_call *call, struct api_result *out)
 {
     struct engine *e = call->api->engine;
@@ -214,6 +230,7 @@ void metrics_handle(const struct api_call *call, struct api_result *out)
     struct engine_figures f;
     engine_figures(e, &f);
     health(b, api_condition(call));
+    problems(b, call);
     server(b, e, &f);
     followers(b, e);
     disk(b, &f);

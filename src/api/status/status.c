@@ -72,10 +72,45 @@ static void add_member(struct buf *b, const struct survey *s, const struct surve
     buf_char(b, '}');
 }
 
+static void add_warning(struct buf *b, const char *kind, struct span name, const char *text,
+                        const char *remedy)
+{
+    struct buf message = {0};
+    buf_span(&message, name);
+    buf_printf(&message, " %s", text);
+    api_json_comma(b);
+    buf_printf(b, "{\"kind\":\"%s\"", kind);
+    add_text(b, "message", buf_cstr(&message));
+    add_text(b, "remedy", remedy);
+    buf_char(b, '}');
+    buf_fini(&message);
+}
+
+/* Risks in this member's own settings. They are no problems, because the cluster works. */
+static void add_warnings(struct buf *b, const struct survey *s)
+{
+    const struct roll_row *self = roll_find(&s->roll, s->self);
+    if (self == NULL || self->info.name.len == 0)
+        return;
+    if (s->api->would_found_alone && s->roll.n > 1)
+        add_warning(b, "would_found", self->info.name,
+                    "was started with the settings of a single server, so it would found a second, "
+                    "empty cluster if it lost its data",
+                    "Set initial-cluster-state to existing in its settings. This warning ends at "
+                    "its next start.");
+    if (s->api->bypasses_cert_auth)
+        add_warning(
+            b, "plain_url", self->info.name,
+            "has --client-cert-auth, but other hosts can reach it over http without a certificate",
+            "Remove the http URL from its listen-client-urls, or change its address to 127.0.0.1.");
+}
+
 static void status_handle(const struct api_call *call, struct api_result *out)
 {
     struct survey s;
     struct diagnosis d;
+    struct engine_figures figures;
+    engine_figures(call->api->engine, &figures);
     survey_take(&s, call);
     diagnosis_make(&d, &s);
 
@@ -94,6 +129,11 @@ static void status_handle(const struct api_call *call, struct api_result *out)
         add_member(b, &s, &s.members[i]);
     }
     buf_printf(b, "],\"problems\":[%s]", buf_cstr(&d.problems));
+    buf_lit(b, ",\"warnings\":[");
+    add_warnings(b, &s);
+    buf_char(b, ']');
+    uint64_t level = figures.now[FIGURE_LEVEL];
+    add_number(b, "featureLevel", level != 0 ? level : REPORT_UNKNOWN);
     /* This is no problem, because some clusters are meant to be open. */
     if (grant_guest_writes_all(version_accounts(view_version(call->view))))
         add_text(b, "warning", GRANT_OPEN_GUEST_EFFECT ": " GRANT_OPEN_GUEST_REMEDY);

@@ -69,10 +69,20 @@ static void add_table(struct buf *out, const json_t *members, size_t widths[COLU
         add_row(out, json_array_get(members, i), widths);
 }
 
+static void add_findings(struct buf *out, const json_t *findings, const char *prefix)
+{
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        buf_printf(out, "\n%s", prefix);
+        preview_text(out, node_text(json_array_get(findings, i), "message"));
+        buf_lit(out, "\n  ");
+        preview_text(out, node_text(json_array_get(findings, i), "remedy"));
+        buf_char(out, '\n');
+    }
+}
+
 static void show(const json_t *status)
 {
-    const json_t *members = json_object_get(status, "members"),
-                 *problems = json_object_get(status, "problems");
+    const json_t *members = json_object_get(status, "members");
     size_t widths[COLUMNS] = {0};
     struct buf out = {0};
 
@@ -81,13 +91,13 @@ static void show(const json_t *status)
     preview_text(&out, node_text(status, "verdict"));
     buf_lit(&out, "\n\n");
     add_table(&out, members, widths);
-    for (size_t i = 0; i < json_array_size(problems); i++) {
-        buf_char(&out, '\n');
-        preview_text(&out, node_text(json_array_get(problems, i), "message"));
-        buf_lit(&out, "\n  ");
-        preview_text(&out, node_text(json_array_get(problems, i), "remedy"));
+    if (node_number(status, "featureLevel") > 0) {
+        buf_lit(&out, "\nfeature level ");
+        buf_u64(&out, node_number(status, "featureLevel"));
         buf_char(&out, '\n');
     }
+    add_findings(&out, json_object_get(status, "problems"), "");
+    add_findings(&out, json_object_get(status, "warnings"), "Warning: ");
     print_out(&out);
     buf_fini(&out);
 }

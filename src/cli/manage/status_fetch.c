@@ -341,6 +341,45 @@ static void add_own_problems(json_t *status, const struct response *r)
     }
 }
 
+static json_t *find_certificate_problem(const json_t *status, struct span member)
+{
+    const json_t *problems = json_object_get(status, "problems");
+
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        json_t *problem = json_array_get(problems, i);
+
+        if (span_eq(node_text(problem, "kind"), SPAN("certificate")) &&
+            span_eq(node_text(problem, "member"), member))
+            return problem;
+    }
+    return NULL;
+}
+
+/* Only a member itself knows which of its files expires, and how that is renewed. */
+static void take_own_certificate(json_t *status, const struct response *r)
+{
+    json_t *own = find_certificate_problem(r->status, node_text(r->status, "self"));
+    json_t *reported = find_certificate_problem(status, node_text(r->status, "self"));
+
+    if (own != NULL && reported != NULL && own != reported)
+        (void)json_object_update(reported, own);
+}
+
+/* `status` lacks these fields if an older member has sent it. */
+static void add_warnings_and_level(json_t *status, const struct response *r)
+{
+    json_t *warnings = json_object_get(r->status, "warnings");
+
+    if (warnings != NULL && json_object_get(status, "warnings") == NULL)
+        (void)json_object_set_new(status, "warnings", json_array());
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        if (!is_listed(json_object_get(status, "warnings"), json_array_get(warnings, i), "message"))
+            (void)json_array_append(json_object_get(status, "warnings"),
+                                    json_array_get(warnings, i));
+    if (node_number(r->status, "featureLevel") > node_number(status, "featureLevel"))
+        (void)json_object_set(status, "featureLevel", json_object_get(r->status, "featureLevel"));
+}
+
 /* `r` has other members than `best`, or is none of them. That is so for a moment after each change
  * of members. It shows a split only if `r` has another leader. Returns true if all is well. */
 static bool join_outsider(struct response *best, struct response *r)
@@ -388,6 +427,8 @@ static bool join(struct response *best, struct response *r, const struct respons
         }
     }
     add_own_problems(best->status, r);
+    take_own_certificate(best->status, r);
+    add_warnings_and_level(best->status, r);
     return is_healthy(r->status);
 }
 

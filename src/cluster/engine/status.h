@@ -29,6 +29,7 @@ enum engine_figure {
     FIGURE_SLOWED,         /* 1: writes wait for a snapshot or for slow readers */
     FIGURE_LEADER_CHANGES, /* since the start */
     FIGURE_IS_LEADER,
+    FIGURE_LEVEL, /* the cluster's feature level; 0: not known yet */
     FIGURE_FILES, /* of the newest version */
     FIGURE_DIRS,
     FIGURE_VALUE_BYTES,  /* values and names */

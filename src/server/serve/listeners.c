@@ -322,16 +322,26 @@ void listeners_close(struct listeners *l)
     close_set(&l->metrics);
 }
 
-bool listeners_peer_port_is_open(const struct listeners *l, const struct options *o)
+static bool is_open_to_other_hosts(const struct listen_set *s, bool tls_protects)
 {
-    for (unsigned i = 0; i < l->peers.n; i++) {
+    for (unsigned i = 0; i < s->n; i++) {
         struct listen_address a = {0};
         socklen_t bytes = sizeof(a.at);
-        if (l->peers.tls[i] && o->peer_tls.ca_file[0] != '\0')
+        if (s->tls[i] && tls_protects)
             continue;
-        if (getsockname(l->peers.fds[i], (struct sockaddr *)&a.at, &bytes) == 0 &&
+        if (getsockname(s->fds[i], (struct sockaddr *)&a.at, &bytes) == 0 &&
             a.at.ss_family != AF_UNIX && !is_loopback(&a))
             return true;
     }
     return false;
+}
+
+bool listeners_client_port_is_plain(const struct listeners *l)
+{
+    return is_open_to_other_hosts(&l->clients, true);
+}
+
+bool listeners_peer_port_is_open(const struct listeners *l, const struct options *o)
+{
+    return is_open_to_other_hosts(&l->peers, o->peer_tls.ca_file[0] != '\0');
 }

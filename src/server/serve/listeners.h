@@ -28,6 +28,8 @@ int listeners_open(struct listeners *l, const struct options *o, const struct ac
                    struct err *e) CP_MUST_CHECK;
 /* Names that nobody knows, and addresses that meet; opens nothing. */
 int listeners_check(const struct options *o, struct err *e) CP_MUST_CHECK;
+/* Whether another machine can call a client port without TLS. */
+bool listeners_client_port_is_plain(const struct listeners *l);
 /* Whether another machine can call the peer port without a certificate. */
 bool listeners_peer_port_is_open(const struct listeners *l, const struct options *o);
 void listeners_close(struct listeners *l);

@@ -131,6 +131,12 @@ static void warn_of_new_address(struct server *s)
     buf_fini(&remedy);
 }
 
+static struct api_certificate first_certificate(const void *secure)
+{
+    struct tls_expiry first = secure_first_expiry(secure);
+    return (struct api_certificate){first.end_s, first.file, first.remedy};
+}
+
 /* Slow readers must not fill the memory: the replies that are kept for them get a quarter of it. */
 static size_t bodies_bytes(const struct server *s)
 {
@@ -362,6 +368,11 @@ static int server_start(struct server *s, struct err *e)
                           .refusal = refusal,
                           .refused_founding_id = refused_founding_id,
                           .peers = s->peer,
+                          .first_certificate = first_certificate,
+                          .certificates = &s->secure,
+                          .would_found_alone = bootstrap_would_found_alone(&s->bootstrap, o),
+                          .bypasses_cert_auth = o->client_tls.cert_auth &&
+                                                listeners_client_port_is_plain(&s->listeners),
                           .listen_peer_urls = o->listen_peer_urls,
                           .peer_urls = o->advertise_peer.text,
                           .client_url = o->advertise_client.text[0],

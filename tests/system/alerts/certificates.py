@@ -13,7 +13,7 @@ import urllib.parse
 
 from lib.cluster import Cluster
 from lib.harness import needs, run, wait_for
-from lib.member import Member, free_url
+from lib.member import Member, copse, free_url
 
 OPENSSL = """[ca]
 default_ca = ca
@@ -140,6 +140,21 @@ def test_a_cluster_recovers_from_expired_certificates_without_a_restart():
             c.all[0].wait_healthy().insist("/k", "1")
 
 
+def test_status_names_the_file_of_each_member():
+    with Files() as f:
+        f.issue("m", 400, by=f.issue("ca", 3.5), kind="both")
+        with Cluster(2, *f.peer_flags(["m"], []), member=TlsPeer) as c:
+            for m in c.all:
+                m.flags += ["--peer-trusted-ca-file", f.join(m.name + "-ca.pem", "ca")]
+            c.start()
+
+            def names_both():
+                status, text = copse("--endpoints", c.all[0].url, "status")
+                found = re.findall(r"^(m\d) has a certificate that expires in 3 days: .*/\1-ca.pem\n  Replace the file", text, re.M)
+                return status == 5 and found == ["m1", "m2"]
+            wait_for(names_both, "status does not name the files")
+
+
 def age_own_certificate(f, member, side, days_left):
     """Replaces the files that the stopped member has made. Returns the certificate's path and text."""
     path = pathlib.Path(member.data, "fixtures", side, "cert.pem")
@@ -159,6 +174,7 @@ def test_a_start_renews_only_a_certificate_that_nobody_pins():
         assert re.search(r"tls\.expires side=client .*Delete the file and restart", m.log()), m.log()
         age_own_certificate(f, m, "peer", 2)
         m.logs("Restart the member, which then renews this certificate")
+        assert m.problems()[0]["remedy"].startswith("Restart the member"), m.problems()
 
 
 def test_a_peer_certificate_that_peers_would_refuse_is_reported():

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """Each alert, with timelines in which it fires and in which it does not. values.py checks the metrics that the rules use."""
 import collections
 import json
@@ -18,6 +18,7 @@ RULES = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/prometheus/copse.rules.y
 Row = collections.namedtuple("Row", "alert series fires silent", defaults=((), ()))
 
 BACKUP = 'node_systemd_timer_last_trigger_seconds{name="copse-backup.timer"}'
+PROBLEM = 'copse_problems{kind="%s",instance="%s",job="copse"}'
 UNIT = 'node_systemd_unit_state{name="%s.service",state="%s"}'
 
 
@@ -36,6 +37,15 @@ ROWS = [
     Row("CopseUnhealthy", {"copse_healthy": "1 0 0 1", "etcd_server_has_leader": "1x3", "copse_disk_full": "0x3"}, fires=[2], silent=[1, 3]),
     Row("CopseUnhealthy", {'copse_healthy{instance="a"}': "0x9", 'copse_healthy{instance="b"}': "0x9", 'copse_healthy{instance="c"}': "0x9",
                            'etcd_server_has_leader{instance="b"}': "0x9", 'copse_disk_full{instance="c"}': "1x9"}, fires=[5]),
+    *(Row("CopseProblem", {PROBLEM % (kind, "a"): "0 1x5 0", PROBLEM % (kind, "b"): "0 2x5 0", 'up{job="node"}': "0x7"}, fires=[6], silent=[5, 7])
+      for kind in ("disk", "lag", "unreachable", "certificate_refused", "of_a_later_version")),
+    Row("CopseProblem", {PROBLEM % (kind, "a"): "1x9" for kind in ("certificate", "disk_hangs", "even_members", "log_gone", "memory", "no_leader",
+                                                                   "other_data", "slow_disk", "starting", "versions")}, silent=[9]),
+    *(Row("CopseProblem", {PROBLEM % (kind, "a"): "1x9", other + '{instance="b",job="copse"}': values}, fires=[5], silent=[6])
+      for kind, other, values in (("disk", "copse_disk_full", "0x5 1"), ("unreachable", "up", "1x5 0"), ("unreachable", "etcd_server_has_leader", "1x5 0"))),
+    Row("CopseChangeUnfinished", {PROBLEM % ("versions", "a"): "1x1440 0x5", PROBLEM % ("versions", "b"): "1x1440 0x5",
+                                  PROBLEM % ("even_members", "a"): "0x2 1x1442", PROBLEM % ("disk", "a"): "1x1445"},
+        fires=[1440, 1443], silent=[1439, 1442]),
     Row("CopseCertificateExpires", {'copse_tls_renewal_due{file="ca.pem"}': "0 1x10 0", 'copse_tls_renewal_due{file="cert.pem"}': "0x12"},
         fires=[11], silent=[10, 12]),
     Row("CopseLeaderChanges", {"etcd_server_leader_changes_seen_total": "9x19 11x9 13x20"}, fires=[30], silent=[29, 40]),

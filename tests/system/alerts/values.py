@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import resource
+import signal
 import sys
 import time
 
@@ -43,6 +44,11 @@ def test_a_lost_majority():
         other = next(x for x in c.all if x is not m)
         reaches(m, "etcd_server_has_leader", 1)
         reaches(m, "copse_healthy", 1)
+        reaches(m, 'copse_problems{kind="even_members"}', 1)
+        reaches(m, 'copse_problems{kind="unreachable"}', 0)
+        other.signal(signal.SIGSTOP)  # a scrape does not wait for it
+        reaches(m, 'copse_problems{kind="unreachable"}', 1)
+        reaches(m, 'copse_problems{kind="no_leader"}', 1)
         other.kill()
         reaches(m, "etcd_server_has_leader", 0)
         reaches(m, "copse_healthy", 0)
@@ -84,6 +90,7 @@ def test_a_disk_without_room():
         resource.prlimit(m.process.pid, resource.RLIMIT_FSIZE, (4 * MIB, limits[1]))
         wait_for(lambda: m.ask("POST", "/v2/keys/d?noValueOnSuccess=true", "value=" + "v" * 200000).status != 201, "no write fails", pause_s=0.01)
         reaches(m, "copse_disk_full", 1)
+        reaches(m, 'copse_problems{kind="disk"}', 1)
         resource.prlimit(m.process.pid, resource.RLIMIT_FSIZE, limits)
         reaches(m, "copse_disk_full", 0)
 
@@ -107,6 +114,7 @@ def test_full_memory():
         reaches(m, "copse_memory_refused_writes_total", 1)
         assert stored < value(m, "copse_data_bytes") < stored * 1.01
         assert value(m, "copse_data_limit_bytes") == stored + MIB
+        assert value(m, 'copse_problems{kind="memory"}') == 1 and "copse du" in m.ctl("status", status=5).stdout
 
 
 def test_slow_readers():
@@ -151,9 +159,16 @@ def test_machines():
         assert start <= samples["copse_rollout_timestamp_seconds"] <= time.time()
 
 
+def test_the_rules_name_only_kinds_that_exist():
+    kinds = "|".join(re.findall(r'kind[!=~]+"([^"]*)"', RULES.read_text(encoding="utf-8"))).split("|")
+    with Member() as m:
+        text = m.ask("GET", "/metrics").text
+    assert "(null)" not in text and not set(kinds) - set(re.findall(r'copse_problems{kind="(\w+)"', text)), text
+
+
 def test_each_metric_of_a_rule_is_checked():
     metric = r"\b(?:copse|etcd|process)_\w+"
-    used = set(re.findall(metric, " ".join(re.findall("expr: .*", RULES.read_text(encoding="utf-8")))))
+    used = set(re.findall(metric, " ".join(re.findall(r"expr: .*(?:\n {10}.*)*", RULES.read_text(encoding="utf-8")))))
     tests = "".join(pathlib.Path(__file__).with_name(name).read_text(encoding="utf-8") for name in ("values.py", "certificates.py"))
     unchecked = used - set(re.findall(metric, tests))
     assert len(used) > 20 and not unchecked, sorted(unchecked)
