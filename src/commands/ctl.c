@@ -7,6 +7,7 @@
 #include "client/program/program.h"
 #include "commands/command_line.h"
 #include "commands/commands.h"
+#include "commands/denial.h"
 #include "commands/help.h"
 
 #include <stdio.h>
@@ -160,7 +161,7 @@ static int run_command(struct session *s, const struct ctl_command *group,
         status = (int)c->run(s, &o);
         fflush(stdout);
         if (status != EXIT_FINE && s->client.last_status == 401)
-            session_explain_denial(s);
+            denial_explain(s);
         /* Higher statuses are results, such as a wait that is over. */
         if (status != EXIT_FINE && status <= EXIT_SERVER && s->client.advice != NULL)
             fprintf(stderr, "%s\n", s->client.advice);

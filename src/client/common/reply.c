@@ -152,7 +152,8 @@ bool reply_lacks_route(const struct http_reply *r)
     return r->status == 404 && !span_starts(buf_as_span(&r->body), SPAN("{"));
 }
 
-void reply_add_lack(struct buf *out, struct span lacks)
+/* Appends the header X-Copse-Lacks in words. They go into the reports of pull, so they stay. */
+static void add_lack(struct buf *out, struct span lacks)
 {
     struct span right = span_cut(&lacks, ' '), bad;
     struct buf pattern = {0};
@@ -177,7 +178,7 @@ static int refused(const struct http_reply *r, struct fail *f)
     if (r->lacks.len > 0) {
         buf_clear(&f->lack);
         buf_lit(&f->lack, ": the user lacks ");
-        reply_add_lack(&f->lack, buf_as_span(&r->lacks));
+        add_lack(&f->lack, buf_as_span(&r->lacks));
     }
     json_decref(root);
     return rc;

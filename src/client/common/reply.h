@@ -31,8 +31,6 @@ int reply_too_old(const char *lack, struct fail *f) CP_MUST_CHECK;
 bool reply_lacks_route(const struct http_reply *r);
 /* Whether F says that a transaction's condition on `key` is false. */
 bool reply_names_condition(const struct fail *f, struct span key);
-/* Appends the header X-Copse-Lacks in words, such as "the right to read /a". */
-void reply_add_lack(struct buf *out, struct span lacks);
 
 /* 0 for a success; ERR_NET or ERR_MALFORMED with the error of the key API in F. */
 int reply_check(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;

@@ -6,7 +6,6 @@
 #include "client/common/dns.h"
 #include "client/common/password.h"
 #include "client/common/print.h"
-#include "client/common/reply.h"
 #include "client/httpc/tls_files.h"
 
 #include <signal.h>
@@ -414,34 +413,6 @@ void session_point_to_help(const struct session *s)
 {
     fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
             s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
-}
-
-void session_explain_denial(const struct session *s)
-{
-    struct span lacks = buf_as_span(&s->client.lacks);
-    struct buf text = {0};
-
-    if (isatty(STDERR_FILENO) == 0 && (lacks.len == 0 || session_is_etcdctl(s)))
-        return;
-    if (s->client.user == NULL && lacks.len == 0) {
-        fprintf(stderr, "Guests may not do this. Sign in with: %s -u NAME ...\n", s->program);
-        return;
-    }
-    if (lacks.len == 0) /* older servers do not say which */
-        buf_lit(&text, "The password is wrong, or the user lacks this right");
-    else if (s->client.user != NULL)
-        buf_printf(&text, "The password is right, but %s lacks ", s->client.user);
-    else
-        buf_lit(&text, "The user of the certificate lacks ");
-    if (lacks.len > 0)
-        reply_add_lack(&text, lacks);
-    fprintf(stderr, "%s.", buf_cstr(&text));
-    buf_fini(&text);
-    if (lacks.len == 0 || memchr(lacks.ptr, '/', lacks.len) != NULL)
-        fprintf(stderr, " A directory needs both /DIR and /DIR/*%s.",
-                strcmp(s->command, "rm") == 0 ? ", and a slash at its end: rm -r /DIR/" : "");
-    fprintf(stderr, " See the roles with: %s -u root user get %s\n", s->program,
-            s->client.user != NULL ? s->client.user : "NAME");
 }
 
 static void on_interrupt(int sig CP_UNUSED)

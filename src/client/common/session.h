@@ -80,9 +80,6 @@ enum exit_status session_fail_bare(const struct fail *f);
 enum exit_status session_refuse(const char *text);
 /* Says on err how to get the help of the command. */
 void session_point_to_help(const struct session *s);
-/* Says on err what to do after the last request got status 401. Without a terminal, it only names a
- * missing right, and etcdctl says nothing. */
-void session_explain_denial(const struct session *s);
 
 /* Ctrl-C ends the process with status 0 from now on. */
 void session_end_at_interrupt(void);

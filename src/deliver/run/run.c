@@ -89,7 +89,8 @@ static enum exit_status read_and_run(struct session *s, const struct recipe *rec
         return status;
     source_init(&source, s, (const char *const *)recipe->keys, recipe->count);
     status = source_read(&source, &inputs, &e);
-    session_close(s);
+    if (status == EXIT_FINE) /* after a failure, the session has advice to print */
+        session_close(s);
     status =
         status == EXIT_FINE ? run_with(recipe, inputs, command) : session_fail_text(e.text, status);
     inputs_free(inputs);

@@ -180,14 +180,14 @@ def test_missing_right_is_named_on_a_terminal():
         store(m, {"/web/a": b"1"})
         (m.home / "web.yaml").write_text("a: 2\nb c: 3\n")
         m.user = "ann:annpw"
-        for words, lack in ((("get", "/db/key"), "the right to read /db/key."),
-                            (("set", "/web/b", "1"), "the right to write /web/b."),
-                            (("push", str(m.home / "web.yaml"), "/web"), "the right to write /web/b c."),
-                            (("history", "/db"), "the right to read /db*."),
+        for words, lack in ((("get", "/db/key"), "permission to read /db/key."),
+                            (("set", "/web/b", "1"), "permission to write /web/b."),
+                            (("push", str(m.home / "web.yaml"), "/web"), "permission to write /web/b c."),
+                            (("history", "/db"), "permission to read /db*."),
                             (("user", "list"), "the role root.")):
             text = on_a_terminal(m.ctl_words(*words))
-            assert "The password is right, but ann lacks " + lack in text, text
-        assert "lacks the right to read /db/key." in m.ctl("get", "/db/key", status=4).stderr
+            assert "The password is correct, but ann lacks " + lack in text, text
+        assert "lacks permission to read /db/key." in m.ctl("get", "/db/key", status=4).stderr
         assert len(m.ask("GET", "/v2/keys/" + "%01" * 4000).headers["X-Copse-Lacks"]) < 400
         m.user = "ann:wrong"
         assert "The password is wrong" in on_a_terminal(m.ctl_words("get", "/web/a"))

@@ -4,6 +4,7 @@
 import os
 import pty
 import re
+import shlex
 import subprocess
 import sys
 
@@ -122,15 +123,25 @@ def test_a_user_outlives_a_removed_role(m):
 
 
 def test_a_missing_right_is_named_in_scripts_and_logs(m):
-    assert "The password is right, but ann lacks the right to write /k." in m.ctl("-u", "ann:annpw", "set", "/k", "1", status=4).stderr
+    assert "The password is correct, but ann lacks permission to write /k." in m.ctl("-u", "ann:annpw", "set", "/k", "1", status=4).stderr
     assert "lacks" not in m.ctl("-u", "ann:wrong", "set", "/k", "1", status=4).stderr
     as_root(m, "user", "add", "web1:pw", "--read", "/web")
     with Background(m.ctl_words("-u", "web1:pw", "pull", "--watch", "/db", m.dir + "/db")) as pull:
         pull.says("the user lacks the right to read /db")
 
 
+def test_the_advised_grant_works(m):
+    as_root(m, "set", "/shut/k", "1")
+    as_root(m, "user", "add", "kim:pw")
+    for words in ["set", "/it's mine", "1"], ["ls", "-r", "/shut"], ["rm", "-r", "/shut/"], ["backup", m.dir + "/backup"]:
+        as_root(m, *shlex.split(m.ctl("-u", "kim:pw", *words, status=4).stderr.split("run: copse -u root ")[1]))
+        m.ctl("-u", "kim:pw", *words)
+    assert "grant" not in m.ctl("-u", "kim:pw", "ls", "/", status=4).stderr
+    assert "grant --read /env kim" in m.ctl("-u", "kim:pw", "run", "/env", "--", "true", status=4).stderr
+
+
 def test_a_refusal_is_explained_on_a_terminal(m):
-    for words, hint in ("set /k 1", b"-u NAME"), ("-u ann:annpw set /k 1", b"user get ann"), ("-u ann:annpw rm -r /d", b"rm -r /DIR/"):
+    for words, hint in ("set /k 1", b"-u NAME"), ("-u ann:annpw set /k 1", b"--write /k ann"), ("-u ann:annpw rm -r /d", b"rm -r /DIR/"):
         words = words.split()
         done = subprocess.run([m.dir + "/etcdctl", *m.ctl_words(*words)[1:]], capture_output=True, check=False)
         assert done.returncode == 4 and done.stderr.count(b"\n") == 1, done
