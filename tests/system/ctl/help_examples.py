@@ -21,7 +21,7 @@ import sys
 
 from lib.background import Background
 from lib.cluster import Cluster
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, cases, run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
 
 
@@ -70,6 +70,9 @@ SCENES = {
                "copse set /cfg/lb2 old", "grep -x port=80 out", "grep -x '+port: 80' out"),
     "run": ("copse set /app/db/host db1", "grep -x db1 out"),
     "rollout": (KEYS + "; copse pull --report /status/web/lb1 /motd motd", "grep '^web/lb1 .* current' out", "grep '^lb1 .* current' out"),
+    "serve": ("", Lasting("copse --endpoints $COPSE_LISTEN_CLIENT_URLS set /k v; test -d var/lib/copse/member")),
+    "du": (KEYS, "grep /app out", "grep /app/port out"),
+    "init": ("", "test -e prod/m3/cert.pem", "grep 'state: existing' prod/m3/copse.yaml"),
     "status": ("", "grep leader out", "grep '\"total\": *1' out"),
     "cluster-health": ("", "grep -x 'cluster is healthy' out"),
     "alive": ("", ": the exit status is its result"),
@@ -115,6 +118,8 @@ class Stage:
         self.dir.mkdir()
         self.how = {"cwd": self.dir, "env": environment(PATH="%s:%s" % (self.dir, os.environ["PATH"]), COPSE_ENDPOINTS=m.url,
                                                         COPSE=os.path.abspath(os.environ["COPSE"]), DATA=m.data, PEER=free_url())}
+        url = free_url()  # for the example of serve
+        self.how["env"].update(COPSE_LISTEN_CLIENT_URLS=url, COPSE_ADVERTISE_CLIENT_URLS=url, COPSE_LISTEN_PEER_URLS=free_url())
         (self.dir / "in").write_text("secret\n")
         (self.dir / "copse").write_text('#!/bin/sh\ncase $1 in serve | verify | dump | restore) exec "$COPSE" "$@" ;; esac\n'
                                         'exec "$COPSE" %s "$@"\n' % shlex.join(PATIENT))
@@ -160,5 +165,16 @@ def case_of(command):
     return case
 
 
+def test_every_command_has_a_scene():
+    for name in re.findall(r"^  (?!copse )([a-z-]+)", copse("help")[1], re.M):
+        subcommands = re.findall(r"^   ([a-z]+)", copse("help", name)[1].partition("\nCOMMANDS:\n")[2], re.M)
+        for command in [name + " " + sub for sub in subcommands] or [name]:
+            assert len(SCENES.get(command, ())) > 1, command + " needs an example, and a row in SCENES"
+
+
+def test_deprecated_options_come_last():
+    assert all("deprecated" in line for line in copse("help")[1].splitlines()[-2:])
+
+
 if __name__ == "__main__":
-    sys.exit(run([case_of(command) for command in SCENES], jobs=3))
+    sys.exit(run([case_of(command) for command in SCENES] + cases(), jobs=3))
