@@ -147,6 +147,8 @@ static bool read_scope(struct keys_draft *d)
         (!s->sizes && !read_flag(d, FORM_KEYS, &s->keys)) ||
         !read_flag(d, FORM_HIDDEN, &s->hidden))
         return false;
+    if (s->sizes && d->k->has_at) /* a tree of the past has no true sums */
+        return refuse(d->k, V2_INVALID_FIELD, "\"keys=sizes\" cannot be used with \"at\"");
     s->counts = form_has(f, FORM_DEPTH);
     if (s->counts && depth > LIMIT_PATH_DEPTH)
         return refuse_value(d->k, V2_INVALID_FIELD, FORM_DEPTH);

@@ -71,6 +71,7 @@ def test_it_needs_the_permission_to_list_all_that_it_counts():
 def test_failures():
     with Member() as m:
         assert "Key not found (/none)" in m.ctl("du", "/none", status=4).stderr
+        assert "keys=sizes" in m.ask("GET", "/v2/keys/?keys=sizes&at=1").json["cause"]
         m.ctl("du", "/a", "/b", status=1)
         m.ctl("-o", "extended", "du", status=1)
     assert copse("--endpoints", free_url(), "du")[0] == 2
