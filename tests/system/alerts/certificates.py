@@ -177,6 +177,14 @@ def test_a_start_renews_only_a_certificate_that_nobody_pins():
         assert m.problems()[0]["remedy"].startswith("Restart the member"), m.problems()
 
 
+def test_a_renewal_that_fails_does_not_prevent_the_start():
+    with Files() as f, TlsPeer("--peer-auto-tls") as m:
+        assert m.stop() == 0
+        path, before = age_own_certificate(f, m, "peer", 3)
+        path.with_name("cert.pem.new").mkdir()  # in the way of the temporary file
+        assert "tls.not_renewed" in m.start().log() and path.read_text() == before
+
+
 def test_a_peer_certificate_that_peers_would_refuse_is_reported():
     with Files() as f:
         f.issue("ca", 900)
