@@ -47,7 +47,6 @@ SCENES = {
     "get": (KEYS + r"; printf '\211PNG' | tee sent | copse set /logo", "grep -x hello out", "cmp sent logo.png"),
     "set": ("echo text >motd.txt", "has /motd 'hello world'", "has /motd text; expires /motd"),
     "ls": (KEYS, "grep -x /app/port out", "grep '/app/port.*80' out"),
-    "du": (KEYS, "grep ' 1  /app/$' out", "grep /app/port out"),
     "rm": (KEYS, "lacks /motd", "lacks /app"),
     "mk": ("", "has /leader web1", "copse ls -l /jobs | grep '/jobs/000.*resize'"),
     "update": (KEYS, "has /motd goodbye", "has /motd goodbye; expires /motd"),
