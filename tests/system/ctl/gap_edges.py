@@ -1,0 +1,149 @@
+#!/usr/bin/env python3
+# suites: quick
+"""The exact index at which a watch continues, and at which its events are lost. One too high misses a change in silence, and one
+too low repeats a change, or reports a loss that is none."""
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import tempfile
+from urllib.parse import parse_qsl, urlsplit
+
+from lib.harness import run, wait_for
+from lib.member import PATIENT, Member, environment
+from lib.mock import Mock
+
+RESET = {"action": "reset", "index": 0}
+HALF_GAP = 50000000  # a restore raises the index by twice as much
+
+
+def same(got, want):
+    assert got == want, "expected %r, got %r" % (want, got)
+
+
+def test_the_oldest_event_of_a_server():
+    """In the newest block of the event history, which the engine reads, and in a full block, which a worker reads."""
+    for kept in 5, 300:
+        with Member("--history-events", str(kept)) as m:
+            same(m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/%d" % i} for i in range(kept + 5)]}).status, 200)
+            last = m.index()
+            oldest = last - kept + 1
+            same(m.read("/v2/keys/?wait=true&recursive=true&waitIndex=%d" % oldest)["node"]["modifiedIndex"], oldest)
+            error = m.ask("GET", "/v2/keys/?wait=true&recursive=true&waitIndex=%d" % (oldest - 1)).json
+            same((error["cause"], error["index"]), ("the requested history has been cleared [%d/%d]" % (oldest, oldest - 1), last))
+            state = ["reset"] + ["get"] * (kept + 5)
+            for since, actions in (oldest - 2, state), (oldest - 1, ["set"] * kept), (last, []), (last + 1, state):
+                lines = m.ask("GET", "/v2/watch?tree=/&timeout=0&since=%d" % since).text.splitlines()
+                same([json.loads(line)["action"] for line in lines], actions + ["sync"])
+
+
+def event(index, action="set"):
+    return {"action": action, "node": {"key": "/k", "value": str(index), "modifiedIndex": index, "createdIndex": index}}
+
+
+def sync(index):
+    return {"action": "sync", "index": index}
+
+
+def cleared(index):
+    return {"errorCode": 401, "message": "cleared", "index": index}
+
+
+class Script(Mock):
+    """Answers each watch with the next of REPLIES, a server's index and lines, and keeps the later ones open. Other requests go to
+    MEMBER, or find a key at index 10. A CLASSIC server has no /v2/watch."""
+
+    def __init__(self, *replies, classic=False, member=None):
+        self.replies, self.classic, self.member = list(replies), classic, member
+        self.wanted = []  # of each watch, the first index that it wants; 0: from now on
+        super().__init__()
+
+    def answer(self, request):
+        query = dict(parse_qsl(urlsplit(request.path).query))
+        if self.classic and "since" in query:
+            request.reply(404)
+        elif query.get("wait") == "true":
+            self.watch(request, int(query.get("waitIndex", 0)))
+        elif "since" in query:
+            self.watch(request, 0 if query["since"] == "now" else int(query["since"]) + 1)
+        elif self.member:
+            response = self.member.ask(request.command, request.path, request.body, dict(request.headers))
+            headers = [(k, v) for k, v in response.headers.items() if k.startswith(("X-Etcd-Index", "Content-Type", "ETag"))]
+            request.reply(response.status, response.text, *headers)
+        else:
+            request.reply(200, json.dumps(event(7, "get")), ("X-Etcd-Index", 10), ("X-Etcd-Cluster-Id", "c"))
+
+    def watch(self, request, wanted):
+        self.wanted.append(wanted)
+        if not self.replies:
+            request.rfile.read()  # until the client leaves
+            return
+        index, *lines = self.replies.pop(0)
+        status = 400 if lines and "errorCode" in lines[0] else 200
+        kind = "application/x-ndjson" if request.path.startswith("/v2/watch") else "application/json"
+        request.reply(status, None, ("Content-Type", kind), ("X-Etcd-Index", index), ("X-Etcd-Cluster-Id", "c"))
+        request.wfile.write("".join(json.dumps(line) + "\n" for line in lines).encode())
+
+
+def follow(server, *words):
+    """Runs a client until it waits after the last reply. Returns the indexes that it wanted, its output in words, and its errors."""
+    watches = len(server.replies) + 1
+    with server, subprocess.Popen([os.environ["COPSE"], *PATIENT, "--no-sync", "--endpoints", server.url, *words], env=environment(),
+                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as client:
+        with contextlib.ExitStack() as stack:
+            stack.callback(client.kill)
+            wait_for(lambda: len(server.wanted) >= watches or client.poll() is not None, "the client does not watch")
+        out, errors = client.communicate()
+    return server.wanted[:watches], out.split(), errors
+
+
+def test_a_stream_shows_the_keys_that_changed_in_the_gap():
+    server = Script((9, event(9)), (10, sync(10)), (30, RESET, event(10, "get"), event(11, "get"), sync(30)))
+    wanted, out, errors = follow(server, "watch", "--forever", "--after-index", "5", "/k")
+    same((wanted, out), ([6, 10, 11, 31], ["9", "11"]))
+    assert "after index 10 are no longer known" in errors, errors
+
+
+def test_events_between_a_state_and_its_sync():
+    server = Script((10, sync(10)), (30, RESET, event(20, "get"), event(29)), (30, event(30), sync(30)))
+    same(follow(server, "watch", "--forever", "/k")[:2], ([0, 11, 30, 31], ["20", "29", "30"]))
+
+
+def test_a_restored_server_is_told_from_one_that_went_on():
+    for index, shown in (9, ["7"]), (10, []), (10 + HALF_GAP, []), (11 + HALF_GAP, ["7"]):
+        server = Script((10, sync(10)), (index, RESET, event(7, "get"), sync(index)))
+        same(follow(server, "watch", "--forever", "/k")[:2], ([0, 11, index + 1], shown))
+
+
+def test_classic_watches_around_a_gap_of_one_index():
+    server = Script((9, event(10)), (11, cleared(11)), (12,), (11,), classic=True)
+    wanted, out, errors = follow(server, "watch", "--forever", "/k")
+    same((wanted, out), ([0, 11, 12, 13, 13], ["10"]))
+    assert "from index 11 to 11 are no longer known" in errors, errors
+
+
+def test_an_index_file_with_a_classic_server():
+    for noted, wanted, shown in (9, [10, 13, 15], ["12"]), (10, [11, 13, 15], ["12"]), (11, [11, 13, 15], ["7", "12"]):
+        with tempfile.TemporaryDirectory() as scratch:
+            path = pathlib.Path(scratch, "index")
+            path.write_text("%d c\n" % noted, encoding="ascii")
+            server = Script((10, event(12)), (14,), classic=True)
+            same(follow(server, "exec-watch", "--index-file", path, "/k", "--", "printenv", "ETCD_WATCH_VALUE")[:2], (wanted, shown))
+            same(path.read_text(encoding="ascii"), "14 c\n")
+
+
+def test_commands_wait_from_the_index_of_their_read():
+    with Member() as m:
+        m.put("/app/a")
+        m.put("/status/web1", "{}")
+        same(m.ask("POST", "/v2/leases/held", "ttl=9999").status, 201)
+        index = m.index()
+        same(follow(Script(member=m), "pull", "--watch", "/app", m.dir + "/app")[0], [index + 1])
+        same(follow(Script(member=m), "rollout", "--wait", "1h")[0], [index + 1])
+        same(follow(Script((index, event(50, "update")), member=m), "lock", "/held", "--", "true")[0], [index + 1, 51])
+
+
+if __name__ == "__main__":
+    sys.exit(run(jobs=2))
