@@ -98,6 +98,7 @@ struct api_result {
     enum api_counted counted;
     struct api_reply reply;
     struct proposal *proposal; /* API_PROPOSE: given, without owner and done */
+    size_t echo_bytes;         /* API_PROPOSE: of stored values that its reply may repeat */
     struct quorum_read *read;  /* API_READ: given, without owner and done; from mem_zalloc */
     struct secret *secret;     /* API_SECRET: given, without owner and done */
     struct watch_spec watch;   /* API_WATCH: given */

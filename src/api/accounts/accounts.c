@@ -52,6 +52,11 @@ static void list_users(const struct api_call *call, struct api_reply *reply)
         struct span missing = {0};
         buf_char(b, i > 0 ? ',' : '[');
         account_render_whole_user(b, a, a->users[i], &missing);
+        if (b->len > memory_hold_most(call->api->memory)) { /* each user repeats its roles */
+            api_reply_fini(reply);
+            api_no_room(reply, true);
+            return;
+        }
     }
     buf_span(b, a != NULL && a->n_users > 0 ? SPAN("]}\n") : SPAN("null}\n"));
 }

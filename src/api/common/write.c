@@ -29,7 +29,7 @@ static bool changes_keys(enum command_kind kind)
 }
 
 /* A response can repeat a value that stays: after a `get`, a refresh, or a comparison that fails.
- * The member then has two more copies of it. */
+ */
 static size_t echo_bytes(const struct api_call *call, struct span key)
 {
     const struct node *node;
@@ -38,7 +38,7 @@ static size_t echo_bytes(const struct api_call *call, struct span key)
     if (read_find(view_version(call->view), key, &node, &missing) != V2_OK)
         return 0;
     node_view(node, &view);
-    return view.dir ? 0 : 2 * view.value.len;
+    return view.dir ? 0 : view.value.len;
 }
 
 static size_t list_echo_bytes(const struct api_call *call, const struct txn_list *l)
@@ -47,7 +47,7 @@ static size_t list_echo_bytes(const struct api_call *call, const struct txn_list
     for (unsigned i = 0; i < l->n; i++)
         if (l->op[i].op.verb == OP_GET)
             bytes += echo_bytes(call, l->op[i].op.path);
-    return num_min(bytes, 2 * (size_t)LIMIT_TXN_ANSWER_BYTES);
+    return num_min(bytes, LIMIT_TXN_ANSWER_BYTES);
 }
 
 static size_t txn_echo_bytes(const struct api_call *call, const struct txn *t)
@@ -59,10 +59,13 @@ static size_t txn_echo_bytes(const struct api_call *call, const struct txn *t)
     return bytes;
 }
 
-/* Counts what the write needs beyond the body of its request. Drops it if there is no room. */
-static struct api_write *hold(const struct api_call *call, struct api_write *write, size_t bytes,
-                              struct api_result *out)
+/* Counts what the write needs beyond the body of its request: two more copies of the values that it
+ * repeats, and OTHER_BYTES. Drops it if there is no room. */
+static struct api_write *hold(const struct api_call *call, struct api_write *write,
+                              size_t repeated_bytes, size_t other_bytes, struct api_result *out)
 {
+    size_t bytes = 2 * repeated_bytes + other_bytes;
+    out->echo_bytes = repeated_bytes;
     bool for_good = bytes > memory_hold_most(call->api->memory);
     write->memory.budget = call->api->memory;
     if (!for_good && memory_hold(&write->memory, bytes))
@@ -96,10 +99,10 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
     if (c->kind == COMMAND_STORE && (c->op.flags & (OP_HAS_PREV_VALUE | OP_REFRESH)) != 0) {
         write->proposal.is_heartbeat =
             (c->op.flags & OP_REFRESH) != 0 && c->op.ttl_s >= HEARTBEAT_TTL_S;
-        return hold(call, write, echo_bytes(call, c->op.path), out);
+        return hold(call, write, echo_bytes(call, c->op.path), 0, out);
     }
     if (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_RENEW)
-        return hold(call, write, echo_bytes(call, c->lease.key), out);
+        return hold(call, write, echo_bytes(call, c->lease.key), 0, out);
     return write;
 }
 
@@ -109,10 +112,10 @@ struct api_write *api_propose_txn(const struct api_call *call, const struct txn 
     struct buf packed = {0};
     struct command c = {.kind = txn_pack(&packed, txn)};
     c.txn = buf_as_span(&packed);
-    size_t extra_bytes = txn_echo_bytes(call, txn) + num_excess(packed.len, call->rq->body.len);
+    size_t extra_bytes = num_excess(packed.len, call->rq->body.len);
     struct api_write *write = api_propose(call, &c, reply, out);
     buf_fini(&packed);
-    return write != NULL ? hold(call, write, extra_bytes, out) : NULL;
+    return write != NULL ? hold(call, write, txn_echo_bytes(call, txn), extra_bytes, out) : NULL;
 }
 
 bool api_write_begin_reply(struct api_write *write, struct api_reply *out)

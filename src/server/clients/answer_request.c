@@ -58,15 +58,17 @@ static struct api_request request_of(const struct request *k)
     };
 }
 
-/* Gives the write to the engine. */
-static void propose(struct request *k, struct proposal *p)
+/* Gives the write to the engine. Its response needs its room now, because a write that is done
+ * cannot be refused. */
+static void propose(struct request *k, struct proposal *p, size_t echo_bytes)
 {
     struct worker *w = k->worker;
 
     request_drop_body(k);
     p->owner = k;
     p->done = engine_callback_written;
-    if (engine_propose(w->server->api->engine, &p)) {
+    if ((echo_bytes <= k->counted_bytes || request_count_bytes(k, echo_bytes)) &&
+        engine_propose(w->server->api->engine, &p)) {
         w->loop.awaited++;
         worker_gave(w);
         return;
@@ -140,7 +142,7 @@ static void act(struct request *k, struct api_result *r)
         reply_send(k, &r->reply);
         break;
     case API_PROPOSE:
-        propose(k, r->proposal);
+        propose(k, r->proposal, r->echo_bytes);
         break;
     case API_READ:
         confirm(k, r->read);

@@ -28,10 +28,10 @@ def member(limit_mib=LIMIT_MIB, flags=()):
 
 
 @contextlib.contextmanager
-def crowd(m, requests, body="", header=""):
+def crowd(m, requests, body="", header="", segment_bytes=None):
     """Clients that read only their status, which is counted. 0 stands for a connection that was cut."""
     with contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(m.connect(receive_bytes=4096)) for _ in requests]
+        clients = [stack.enter_context(m.connect(receive_bytes=4096, segment_bytes=segment_bytes)) for _ in requests]
         for request, c in zip(requests, clients):
             with contextlib.suppress(ConnectionError):
                 c.sendall(("%s HTTP/1.1\r\nHost: a\r\n%sContent-Length: %d\r\n\r\n%s" % (request, header, len(body), body)).encode())
@@ -93,6 +93,26 @@ def test_copies_of_a_large_value():
         assert (response.status, response.json["errorCode"]) == (507, 606) and m.node("/not") is None
         for request in ("POST", "/v2/txn", {"then": [read]}), ("GET", "/v2/watch?tree=/d&timeout=0"), ("GET", "/v2/keys/d"):
             wait_for(lambda request=request: LARGE in m.try_ask(*request).text, "no room again")
+
+
+def test_responses_of_writes():
+    """Each repeats too little to be counted as a copy of a large value."""
+    needs_files(900)
+    with member(64) as m:
+        m.put("/a", "x" * 60000)
+        with crowd(m, ["POST /v2/txn"] * 900, body=json.dumps({"then": [{"action": "get", "key": "/a"}]}), segment_bytes=536) as statuses:
+            assert set(statuses) == {200, 503}, statuses
+            m.put("/small")
+
+
+def test_users_that_share_a_large_role():
+    with member(64) as m:
+        m.change_accounts("roles/r", {"role": "r", "permissions": {"kv": {"read": ["/%d" % n + "p" * 4000 for n in range(1000)]}}})
+        for n in range(16):
+            m.change_accounts("users/u%d" % n, {"user": "u%d" % n, "password": "p", "roles": ["r"]})
+        response = m.ask("GET", "/v2/auth/users")
+        assert (response.status, response.json["errorCode"]) == (507, 606)
+        assert m.read("/v2/auth/users/u0")["user"] == "u0"
 
 
 def test_lists_of_leases():
