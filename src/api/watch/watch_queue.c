@@ -18,7 +18,7 @@ void watch_queue_clear(struct watch_queue *q)
     watch_queue_init(q);
 }
 
-static void grow(struct watch_queue *q)
+void watch_queue_grow(struct watch_queue *q)
 {
     struct event **ring = mem_alloc(2 * q->cap * sizeof(struct event *));
 
@@ -29,22 +29,4 @@ static void grow(struct watch_queue *q)
     q->ring = ring;
     q->first = 0;
     q->cap *= 2;
-}
-
-void watch_queue_add(struct watch_queue *q, struct event *line)
-{
-    if (q->n == q->cap)
-        grow(q);
-    q->ring[(q->first + q->n++) & (q->cap - 1)] = line;
-}
-
-struct event *watch_queue_take(struct watch_queue *q)
-{
-    struct event *line = q->ring[q->first];
-
-    CP_ASSERT(q->n > 0);
-    q->first = (q->first + 1) & (q->cap - 1);
-    if (--q->n == 0 && q->ring != q->small)
-        watch_queue_clear(q);
-    return line;
 }

@@ -87,6 +87,11 @@ struct watch_state *watch_state_new(const struct version *v, const struct subscr
     return t;
 }
 
+size_t watch_state_bytes(const struct watch_state *s)
+{
+    return s != NULL ? s->cap_levels * sizeof(*s->levels) + s->path.cap : 0;
+}
+
 void watch_state_free(struct watch_state *s)
 {
     if (s == NULL)

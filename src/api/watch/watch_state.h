@@ -17,5 +17,7 @@ struct watch_state *watch_state_new(const struct version *v, const struct subscr
 /* Appends lines until MAX bytes were appended, and to the end of the line it is at then; true when
  * there may be more, even if nothing was appended. */
 bool watch_state_more(struct watch_state *s, struct buf *b, size_t max);
+/* The memory of the walk, which grows with the depth of the tree. NULL has none. */
+size_t watch_state_bytes(const struct watch_state *s);
 /* NULL is fine. */
 void watch_state_free(struct watch_state *s);

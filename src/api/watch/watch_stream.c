@@ -413,8 +413,7 @@ static void take_end(struct watch_stream *s)
     }
 }
 
-/* Queues what comes next, if S is live and has no line. */
-static inline void refill(struct watch_stream *s)
+void watch_stream_refill(struct watch_stream *s)
 {
     struct subscription *subscription = &s->watch.subscription;
 
@@ -442,31 +441,13 @@ static inline void refill(struct watch_stream *s)
     }
 }
 
-unsigned watch_stream_woken(struct watch_stream *s)
-{
-    unsigned news = subscription_take_news(&s->watch.subscription);
-
-    if (news & NEWS_TRIAL)
-        s->has_trial = true;
-    refill(s);
-    return news;
-}
-
 void watch_stream_ended(struct watch_stream *s)
 {
     s->has_end = true;
-    refill(s);
+    watch_stream_refill(s);
 }
 
 /* ---- the client ---- */
-
-struct event *watch_stream_take(struct watch_stream *s)
-{
-    struct event *line = watch_queue_take(&s->queue);
-
-    refill(s);
-    return line;
-}
 
 void watch_stream_fall_back(struct watch_stream *s)
 {

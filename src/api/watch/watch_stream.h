@@ -82,8 +82,18 @@ void watch_stream_fini(struct watch_stream *s);
 
 /* With an empty queue. NOW_S: monotonic. */
 enum watch_need watch_stream_next(struct watch_stream *s, uint64_t now_s);
+/* For the functions below: queues what comes next, if S is live and has no line. */
+void watch_stream_refill(struct watch_stream *s);
 /* Returns the first line of the queue, and queues the next event. That may end LIVE. */
-struct event *watch_stream_take(struct watch_stream *s);
+static inline struct event *watch_stream_take(struct watch_stream *s)
+{
+    struct event *line = watch_queue_take(&s->queue);
+
+    if (s->phase == WATCH_LIVE &&
+        (subscription_has_unread(&s->watch.subscription) || s->has_trial || s->has_end))
+        watch_stream_refill(s);
+    return line;
+}
 /* The client has taken a line. */
 static inline void watch_stream_sent(struct watch_stream *s)
 {
@@ -95,7 +105,16 @@ void watch_stream_not_asked(struct watch_stream *s);
 
 /* What the engine reported. Call the first two also after watch_stream_stop. */
 void watch_stream_opened(struct watch_stream *s);
-unsigned watch_stream_woken(struct watch_stream *s); /* returns enum subscription_news */
+/* Returns enum subscription_news. */
+static inline unsigned watch_stream_woken(struct watch_stream *s)
+{
+    unsigned news = subscription_take_news(&s->watch.subscription);
+
+    if (news & NEWS_TRIAL)
+        s->has_trial = true;
+    watch_stream_refill(s);
+    return news;
+}
 void watch_stream_ended(struct watch_stream *s);
 
 /* LIVE: drops what the client does not take. */

@@ -40,12 +40,6 @@ struct event *event_new(enum v2_action action, uint64_t index, struct span path,
     return event_of_line(&b, action, index, path);
 }
 
-struct event *event_ref(struct event *e)
-{
-    atomic_fetch_add_explicit(&e->refs, 1, memory_order_relaxed);
-    return e;
-}
-
 void event_unref(struct event *e)
 {
     if (e == NULL)

@@ -26,8 +26,13 @@ size_t event_head_bytes(struct span path);
 struct event *event_of_line(struct buf *b, enum v2_action action, uint64_t index, struct span path);
 /* The same from a copy of JSON. */
 struct event *event_new(enum v2_action action, uint64_t index, struct span path, struct span json);
-struct event *event_ref(struct event *e);
 void event_unref(struct event *e); /* NULL is fine */
+
+static inline struct event *event_ref(struct event *e)
+{
+    atomic_fetch_add_explicit(&e->refs, 1, memory_order_relaxed);
+    return e;
+}
 
 static inline struct span event_path(const struct event *e)
 {

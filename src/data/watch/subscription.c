@@ -1,31 +1,28 @@
 #include "data/watch/subscription.h"
 
-static const struct feed_slot *oldest_slot(const struct subscription *s)
+struct watcher *subscription_merge(struct subscription *s)
 {
-    const struct feed_slot *oldest = s->watchers[0].cursor;
-    for (unsigned i = 1; i < s->n_watchers; i++) {
-        if (atomic_load(&s->watchers[i].cursor->index) < atomic_load(&oldest->index))
-            oldest = s->watchers[i].cursor;
+    struct watcher *next = s->watchers;
+    for (struct watcher *w = next + 1; w < s->watchers + s->n_watchers; w++) {
+        uint64_t index = atomic_load(&w->cursor->index);
+        if (index > s->readable)
+            continue;
+        if (index < atomic_load(&next->cursor->index))
+            next = w;
+        else if (index == atomic_load(&next->cursor->index))
+            feed_advance(&w->cursor);
     }
-    return oldest;
-}
-
-struct event *subscription_read(struct subscription *s)
-{
-    const struct feed_slot *slot = oldest_slot(s);
-    struct event *event = slot->event != NULL ? event_ref(slot->event) : NULL;
-    s->read = atomic_load(&slot->index);
-    for (unsigned i = 0; i < s->n_watchers; i++) { /* several paths may have the same event */
-        if (atomic_load(&s->watchers[i].cursor->index) == s->read)
-            feed_advance(&s->watchers[i].cursor);
-    }
-    return event;
+    return next;
 }
 
 bool subscription_is_too_slow(const struct subscription *s)
 {
-    const struct feed_slot *slot = oldest_slot(s);
-    return atomic_load(&slot->index) != FEED_EMPTY && slot->position < atomic_load(&s->horizon);
+    for (unsigned i = 0; i < s->n_watchers; i++) {
+        const struct feed_slot *slot = s->watchers[i].cursor;
+        if (atomic_load(&slot->index) != FEED_EMPTY && slot->position < atomic_load(&s->horizon))
+            return true;
+    }
+    return false;
 }
 
 void subscription_release(struct subscription *s)

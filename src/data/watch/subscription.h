@@ -70,9 +70,20 @@ static inline bool subscription_has_unread(const struct subscription *s)
     return s->read < s->readable;
 }
 
+/* For subscription_read: returns the watcher that has the next event. Others skip that event. */
+struct watcher *subscription_merge(struct subscription *s);
+
 /* S must have something unread. Returns a reference to the next event of all its paths, which may
  * be at or before S->after. Returns NULL at a gap: the events from S->read on are missing. */
-struct event *subscription_read(struct subscription *s);
+static inline struct event *subscription_read(struct subscription *s)
+{
+    struct watcher *w = s->n_watchers > 1 ? subscription_merge(s) : s->watchers;
+    struct event *event = w->cursor->event != NULL ? event_ref(w->cursor->event) : NULL;
+    s->read = atomic_load(&w->cursor->index);
+    feed_advance(&w->cursor);
+    return event;
+}
+
 /* Does S hold older events than the memory for watchers allows? */
 bool subscription_is_too_slow(const struct subscription *s);
 /* Releases what hub_subscribe has handed to the subscriber, which reads no more. Call it before or

@@ -132,16 +132,16 @@ static ssize_t end_body(struct conn *c, bool complete)
     return complete ? MHD_CONTENT_READER_END_OF_STREAM : MHD_CONTENT_READER_END_WITH_ERROR;
 }
 
-/* The MHD_ContentReaderCallback. */
-static ssize_t read_body(void *conn, uint64_t position, char *out, size_t max)
+static ssize_t wait_for_wake(struct conn *c)
 {
-    struct conn *c = conn;
+    c->idle = true;
+    conn_suspend(c);
+    return 0;
+}
 
-    (void)position;
-    if (c->aborted)
-        return end_body(c, false);
-    c->asked_pass = c->loop->passes;
-    c->pub.moved_s = c->loop->pub.now_s;
+/* Out of line, so that a call without a piece stays cheap. */
+__attribute__((noinline)) static ssize_t read_piece(struct conn *c, char *out, size_t max)
+{
     if (c->piece.span.len == 0 && c->next == HTTPD_MORE)
         c->next = c->loop->service->on_room(&c->pub, &c->piece);
 
@@ -158,9 +158,22 @@ static ssize_t read_body(void *conn, uint64_t position, char *out, size_t max)
         return (ssize_t)n;
     if (c->next != HTTPD_WAIT)
         return end_body(c, c->next == HTTPD_END);
-    c->idle = true;
-    conn_suspend(c);
-    return 0;
+    return wait_for_wake(c);
+}
+
+/* The MHD_ContentReaderCallback. */
+static ssize_t read_body(void *conn, uint64_t position, char *out, size_t max)
+{
+    struct conn *c = conn;
+
+    (void)position;
+    if (c->aborted)
+        return end_body(c, false);
+    c->asked_pass = c->loop->passes;
+    c->pub.moved_s = c->loop->pub.now_s;
+    if (c->next == HTTPD_WAIT && c->piece.span.len == 0) /* as after each event of a watch */
+        return wait_for_wake(c);
+    return read_piece(c, out, max);
 }
 
 /* A large body is read in pieces, too: that shows how fast the client takes it. */

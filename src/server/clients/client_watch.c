@@ -1,18 +1,16 @@
 #include "server/clients/client_watch.h"
 
 #include "api/watch/watch_lines.h"
+#include "api/watch/watch_state.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "server/clients/reply.h"
 
 /* Watches that read on in a long history in one pass: about 0.2 ms, for which all others wait. */
 #define BEHIND_A_PASS 16
 /* Without memory for stalled watchers, one is closed that has taken nothing for longer. */
 #define STALLED_S 1
-/* The memory that a connection is charged covers so many bytes of watched paths. */
-#define PATH_BYTES_COVERED 4096
 
 /* The next client_watches_run looks at S. */
 static void note(struct client_watch *s)
@@ -46,7 +44,7 @@ static void leave_engine(struct client_watch *s)
 }
 
 /* Gives it back as soon as the stream has no use for it. */
-static void follow_phase(struct client_watch *s)
+static inline void follow_phase(struct client_watch *s)
 {
     if (s->stream.phase != WATCH_ASKED && s->stream.phase != WATCH_LIVE)
         leave_engine(s);
@@ -71,35 +69,7 @@ static void ask_engine(struct client_watch *s)
     }
 }
 
-/* ---- the memory of states ---- */
-
-/* Each client gets its own text of the state, and after a burst all may need one at once. So they
- * take turns. */
-static bool has_room_for_state(const struct worker *w)
-{
-    const struct http_server *server = w->server;
-
-    return w->state_bytes <= memory_share(server->conf.memory, SHARE_WATCHERS) / server->n_workers;
-}
-
-static void count_state(struct client_watch *s, size_t bytes)
-{
-    s->worker->state_bytes += bytes - s->state_bytes;
-    s->state_bytes = bytes;
-}
-
 /* ---- clients that do not read ---- */
-
-/* Returns false if all stalled watchers together keep too much. */
-static bool count_stalled(struct client_watch *s, size_t bytes)
-{
-    struct http_server *server = s->worker->server;
-    size_t more = bytes - s->stalled_bytes; /* or, by wrapping round, less */
-    size_t before = atomic_fetch_add_explicit(&server->stalled_bytes, more, memory_order_relaxed);
-
-    s->stalled_bytes = bytes;
-    return bytes == 0 || before + more <= memory_share(server->conf.memory, SHARE_WATCHERS);
-}
 
 /* An event is in memory once, however many have it. */
 static size_t share_of(struct event *line)
@@ -141,21 +111,34 @@ static void report_stuck(const struct client_watch *s)
              LOG_S("do", "find the client that does not read its watch; it was disconnected"));
 }
 
+/* A client that has only just stalled may be a fast one, so it gets more room. */
+static bool may_stay_stalled(struct client_watch *s)
+{
+    struct worker *w = s->worker;
+    bool has_just_stalled = w->loop.now_s - s->client->conn.moved_s <= STALLED_S;
+    size_t own_bytes = unsent_bytes(s);
+    size_t all_bytes = watch_memory_count_stalled(&s->memory, w, own_bytes);
+
+    if (own_bytes == 0)
+        return true;
+    if (has_just_stalled)
+        return all_bytes - own_bytes <= memory_share(w->server->conf.memory, SHARE_HELD);
+    return all_bytes <= memory_share(w->server->conf.memory, SHARE_WATCHERS);
+}
+
 static void look_at_stall(struct client_watch *s)
 {
-    struct httpd_conn *conn = &s->client->conn;
-
-    count_state(s, 0); /* others must not wait for it */
-    if (count_stalled(s, unsent_bytes(s)) || s->worker->loop.now_s - conn->moved_s <= STALLED_S)
+    watch_memory_count_state(&s->memory, s->worker, 0); /* others must not wait for it */
+    if (may_stay_stalled(s))
         return;
     if (s->stream.phase == WATCH_LIVE && s->stream.queue.n > 0) {
         fall_back(s);
-        if (count_stalled(s, unsent_bytes(s)))
+        if (may_stay_stalled(s))
             return;
     }
-    (void)count_stalled(s, 0);
+    (void)watch_memory_count_stalled(&s->memory, s->worker, 0);
     report_stuck(s);
-    httpd_close(conn);
+    httpd_close(&s->client->conn);
 }
 
 /* ---- the end ---- */
@@ -171,15 +154,14 @@ void client_watch_done(struct client_watch *s)
 {
     if (s->client->conn.timed_out)
         report_stuck(s);
-    if (s->stalled_bytes > 0)
-        (void)count_stalled(s, 0);
-    count_state(s, 0);
+    (void)watch_memory_count_paths(&s->memory, s->worker, 0);
+    watch_memory_count_state(&s->memory, s->worker, 0);
+    (void)watch_memory_count_stalled(&s->memory, s->worker, 0);
     event_unref(s->sending); /* between two of its pieces */
     s->sending = NULL;
     s->client->watch = NULL;
     s->client = NULL;
     atomic_fetch_sub_explicit(&s->worker->server->watches, 1, memory_order_relaxed);
-    atomic_fetch_sub(&s->worker->server->path_bytes, s->path_bytes);
     list_del(&s->place);
     list_del(&s->due);
     watch_stream_stop(&s->stream);
@@ -266,12 +248,26 @@ static bool end_in_time(struct client_watch *s)
     return true;
 }
 
-/* Makes more lines if there are none. False: there is nothing to send yet. */
-static bool has_lines(struct client_watch *s)
+static bool has_room_for_state(const struct worker *w)
 {
-    if (s->stream.queue.n > 0)
-        return true;
+    return w->state_bytes <= watch_memory_of_worker(w);
+}
 
+/* After a piece of the state was made. The walk keeps its place in each directory above. */
+static void count_state(struct client_watch *s)
+{
+    struct worker *w = s->worker;
+    size_t path_bytes = watch_spec_bytes(&s->stream.spec) + watch_state_bytes(s->stream.state);
+
+    watch_memory_count_state(&s->memory, w, unsent_bytes(s));
+    if (watch_memory_count_paths(&s->memory, w, path_bytes) &&
+        !http_server_fits_watch(w->server, atomic_load(&w->server->watches) - 1))
+        watch_stream_fail(&s->stream, V2_RAFT_INTERNAL, CAUSE_TOO_MANY);
+}
+
+/* With an empty queue. False: there is nothing to send yet. */
+static bool make_lines(struct client_watch *s)
+{
     struct worker *w = s->worker;
     bool in_state = s->stream.phase == WATCH_RESET || s->stream.phase == WATCH_STATE;
 
@@ -289,7 +285,7 @@ static bool has_lines(struct client_watch *s)
     switch (need) {
     case WATCH_HAS_LINES:
         if (in_state)
-            count_state(s, unsent_bytes(s));
+            count_state(s);
         client_watches_judge(w); /* the lines may be newer than the accounts that were seen last */
         return true;
     case WATCH_HAS_WORK:
@@ -305,6 +301,11 @@ static bool has_lines(struct client_watch *s)
     CP_NEVER("a need of a stream");
 }
 
+static bool has_lines(struct client_watch *s)
+{
+    return s->stream.queue.n > 0 || make_lines(s);
+}
+
 static void release_line(void *watch)
 {
     struct client_watch *s = watch;
@@ -313,10 +314,10 @@ static void release_line(void *watch)
     s->sending = NULL;
     s->missed = 0;
     watch_stream_sent(&s->stream);
-    if (s->state_bytes > 0)
-        count_state(s, unsent_bytes(s));
-    if (s->stalled_bytes > 0)
-        (void)count_stalled(s, 0);
+    if (s->memory.state_bytes > 0)
+        watch_memory_count_state(&s->memory, s->worker, unsent_bytes(s));
+    if (s->memory.stalled_bytes > 0)
+        (void)watch_memory_count_stalled(&s->memory, s->worker, 0);
 }
 
 static struct httpd_bytes next_piece_of_frame(struct client_watch *s)
@@ -344,8 +345,10 @@ static inline struct event *take_line(struct client_watch *s)
 
     follow_phase(s);
     s->spoke_s = s->worker->loop.now_s;
-    if (line->action != V2_GET)
+    if (line->action != V2_GET) {
         metric_count(&s->worker->metrics.events, 1);
+        s->worker->event_bytes += line->json_len;
+    }
     return line;
 }
 
@@ -440,9 +443,9 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
 {
     struct worker *w = k->worker;
     unsigned others = atomic_fetch_add_explicit(&w->server->watches, 1, memory_order_relaxed);
-    size_t path_bytes = num_excess(watch_spec_bytes(spec), PATH_BYTES_COVERED);
+    struct watch_memory memory = {0};
 
-    atomic_fetch_add(&w->server->path_bytes, path_bytes);
+    (void)watch_memory_count_paths(&memory, w, watch_spec_bytes(spec));
 
     bool fits = http_server_fits_watch(w->server, others);
 
@@ -450,7 +453,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
         httpd_close_after_response(k->conn);
     if (!fits || others >= w->server->conf.watchers_max) {
         atomic_fetch_sub_explicit(&w->server->watches, 1, memory_order_relaxed);
-        atomic_fetch_sub(&w->server->path_bytes, path_bytes);
+        (void)watch_memory_count_paths(&memory, w, 0);
         atomic_fetch_add_explicit(&w->server->refused_watches, 1, memory_order_relaxed);
         watch_spec_fini(spec);
         reply_unavailable(k, "etcdserver: too many watches");
@@ -463,7 +466,7 @@ void client_watch_open(struct request *k, struct watch_spec *spec)
                       w->loop.number);
     s->stream.memory.budget = w->server->api->memory;
     s->worker = w;
-    s->path_bytes = path_bytes;
+    s->memory = memory;
     s->client = client_of(k->conn);
     s->client->watch = s;
     s->is_go_client = k->is_go_client;
@@ -508,8 +511,9 @@ void client_watches_run(struct worker *w)
         run(CP_CONTAINER_OF(w->watches_behind.next, struct client_watch, due));
 }
 
-void client_watches_second(struct worker *w)
+void client_watches_tick(struct worker *w)
 {
+    w->event_bytes = 0;
     LIST_FOREACH (at, &w->watches) {
         struct client_watch *s = CP_CONTAINER_OF(at, struct client_watch, place);
 

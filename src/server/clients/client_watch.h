@@ -5,6 +5,7 @@
 
 #include "api/watch/watch_stream.h"
 #include "server/clients/request.h"
+#include "server/clients/watch_memory.h"
 
 /* Lives until the client has let go of it and the engine has given it back. */
 struct client_watch {
@@ -26,9 +27,7 @@ struct client_watch {
     /* A large server-sent event leaves in three pieces, so that it needs no copy. */
     enum { PIECE_HEAD, PIECE_JSON, PIECE_END } next_piece;
     unsigned missed;       /* how often events have come since it stalled */
-    size_t stalled_bytes;  /* its part of those of the server */
-    size_t path_bytes;     /* the same */
-    size_t state_bytes;    /* its part of those of the worker */
+    struct watch_memory memory;
     uint64_t spoke_s;      /* when a line was queued last, monotonic */
     uint64_t end_ns;       /* when the time-out ends it, monotonic; UINT64_MAX: never */
     struct list place;     /* in the worker's watches */
@@ -54,7 +53,7 @@ void client_watch_drain(struct client_watch *s);
 void client_watches_run(struct worker *w);
 /* Has that call something to do? */
 bool client_watches_are_due(const struct worker *w);
-/* Once a second: time-outs, sync lines, and clients that take nothing. */
-void client_watches_second(struct worker *w);
+/* Once a second at least: time-outs, sync lines, and clients that take nothing. */
+void client_watches_tick(struct worker *w);
 /* Accounts have changed: ends the watches of W that are not allowed any more. */
 void client_watches_judge(struct worker *w);

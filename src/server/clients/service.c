@@ -216,11 +216,12 @@ static void on_pass(struct httpd_worker *worker)
     w->complete = w->complete_next;
     w->complete_next = atomic_load(&w->told);
     client_watches_judge(w); /* events that have waited may be forbidden by now */
-    if (worker->now_s != w->looked_s) {
+    /* Within a second, large values for stalled watchers could fill the memory. */
+    if (worker->now_s != w->looked_s || w->event_bytes > watch_memory_of_worker(w)) {
         w->looked_s = worker->now_s;
         if (memory_wants_pins_back(w->server->conf.memory))
             give_pins_back(w);
-        client_watches_second(w);
+        client_watches_tick(w);
     }
     if (worker->draining)
         follow_drain(w);

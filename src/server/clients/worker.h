@@ -73,6 +73,7 @@ struct worker {
     struct list watches_behind; /* they read the history, a few in each pass */
     struct list watches_paused; /* they make their state when state_bytes has gone down */
     size_t state_bytes;         /* of states on their way to clients that are not stalled */
+    size_t event_bytes;         /* that watches have begun to send since client_watches_tick */
     unsigned held_watches;      /* those that the engine has */
     unsigned unrung;            /* what the engine was given since it was rung for the last time */
     const struct accounts *judged; /* those by which they may be; a reference, or NULL */

@@ -13,7 +13,7 @@ import subprocess
 import sys
 
 from crowds import member, needs_files
-from watch_many import EVENTS, Stream, resets, same
+from watch_many import EVENTS, Stream, metric, resets, same
 
 from lib.client import Client
 from lib.harness import head_of, read_until, run, wait_for
@@ -156,6 +156,26 @@ def test_large_values_as_server_sent_events():
             while (line := stream.line()) != "id: %d\n" % index:
                 assert line
             same((len(json.loads(stream.line().removeprefix("data: "))["node"]["value"]), stream.line()), (size, "\n"))
+
+
+def test_each_watcher_has_its_own_large_value():
+    with member(64) as m, watches(m, ["since=now&key=/c/%d" % n for n in range(730)]):
+        for n in range(60):
+            same([m.ask("PUT", "/v2/keys/c/%d?raw" % n, "v" * 1000000).status, m.ask("DELETE", "/v2/keys/c/%d" % n).status], [201, 200])
+
+
+def test_the_walk_through_a_deep_state_is_counted():
+    def limit():
+        return int(metric(m, "copse_http_watches_limit")[0].split()[1])
+    with member(64) as m:
+        transact(m, sets(20, "/c" * 600, "v" * 100000))
+        wait_for(lambda: limit() < WATCHES[64], "the data is not counted")
+        before = limit()
+        with watches(m, ["tree=/c"] * 10) as crowd:
+            for c in crowd:
+                read_until(c, b"/c" * 600)
+            assert limit() < before - 20, (limit(), before)
+        wait_for(lambda: limit() == before, "it is counted for good")
 
 
 def test_many_and_deep_paths():
