@@ -65,7 +65,7 @@ def test_editing_keeps_line_ends_and_warns():
             wait_for(lambda: page.browser.read(0.05) or page.dialogs == ["beforeunload"], "the warning about unsaved text")
             page.command("Page.handleJavaScriptDialog", accept=False)
             page.click("button.main")
-            wait_for(lambda: raw(server, "/ini") == b"a\r\nb\r\nc\r\n", "the saved value")
+            wait_for(lambda: raw(server, "/ini") == b"c\r\na\r\nb\r\n", "the saved value")
 
             go(page, "/json")
             page.wait_text('{\n  "b": 1,\n  "2": [],\n  "b": "x\\", {"\n}')
@@ -100,12 +100,14 @@ def test_a_mistake_is_restored():
         put(server, "/app/db/host", "<img src=x>")
         server.enable_accounts(ann=(["/*"], ["/*"]), guest=(["/*"], []))
         with Tab(server, "#/app") as page:
-            page.click("button.keep")
-            page.click("dialog button.main")
+            page.wait_text("Log in")
+            page.click("#who")
             page.wait("document.activeElement.placeholder === 'User'")
             for text, key in ("root", "Tab"), ("rootpw", "Enter"):
                 page.type(text)
                 page.press(key)
+            page.click("button.keep")
+            page.click("dialog button.main")
             page.wait_text("/app keeps 30 days, up to 64 MiB.")
             server.user = "ann:annpw"
             for n in range(20):

@@ -7,6 +7,7 @@ from machines import report, store
 from tab import Tab, go, look_at, main, put
 from trouble import sign_in
 
+from lib.harness import wait_for
 from lib.member import Member
 
 FILE = "".join("setting_%d = %s\n" % (n, "value " * (40 if n == 5 else 1)) for n in range(1, 172))
@@ -72,6 +73,13 @@ def test_only_what_is_permitted_is_offered():
                 go(page, "/other/k")
                 page.wait_text("No history is kept here")
                 assert page.run(OFFERS) == new + "Copy,Download"
+                if user == "bob":
+                    go(page, "/app")
+                    page.click("button.danger")
+                    page.wait_text("Type app to confirm.")
+                    page.type("app")
+                    page.press("Enter")
+                    wait_for(lambda: server.ask("GET", "/v2/keys/app", user="root:rootpw").status == 404, "the directory stays")
 
 
 if __name__ == "__main__":

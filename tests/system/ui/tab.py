@@ -71,7 +71,7 @@ def go(page, at):
 
 def look_at(page, name):
     """What is shown fits a wide and a narrow window. With PICTURES=DIR, saves screenshots there."""
-    for width, dark in (375, True), (320, True), (1200, False):
+    for width, dark in (375, True), (320, True), (1280, False):
         page.look(width, dark=dark)
         if "PICTURES" in os.environ:
             page.picture("%s/%s-%d.png" % (os.environ["PICTURES"], name, width))

@@ -129,7 +129,7 @@ async function drawPanel() {
 		if (state === drawn && error.status !== 401) drawn = ''; // the next draw tries again
 	});
 	if (state !== drawn || !content) return;
-	panel.replaceChildren(el('a.back', {href: `#${encodeURI(parentOf(key))}`}, '‹ Keys'), content);
+	panel.replaceChildren(el('a.back', {href: `#${key === NEW ? '/' : encodeURI(parentOf(key))}`}, '‹ Keys'), content);
 	editor?.field.focus();
 	if (!document.hidden) refreshPanel();
 }
