@@ -179,14 +179,14 @@ static bool refuse_other_kind(struct planner *p, const struct listing_node *n)
 
 static void advise_on_size(struct planner *p)
 {
-    struct buf *out = &p->plan->advice;
+    struct buf *error = &p->plan->error, *out = &p->plan->advice;
 
     if (p->top->line > 0) {
-        buf_lit(out, "Push its parts one by one, or the file as one value with --format raw.\n");
+        buf_lit(error, ". Push its parts one by one, or the file as one value with --format raw");
     } else if (p->top->kind == TREE_DIR) {
-        buf_lit(out, "Push its files or subdirectories one by one.\n");
+        buf_lit(error, ". Push its files or subdirectories one by one");
     } else if (p->top->value_bytes > LIMIT_FORM_BYTES) {
-        buf_lit(out, "No value can be that large, so compress or split the file.\n");
+        buf_lit(error, ". No value can be that large, so compress or split the file");
     } else {
         buf_lit(
             out,

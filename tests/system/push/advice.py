@@ -112,7 +112,7 @@ def test_parts_of_commands_lead_to_the_goal():
             (SPLIT + "; touch out", "copse pull /app.yaml out", "push it again with (.*)", "copse push %s app.yaml /app.yaml", HAS_YAML),
             (SPLIT + "; copse pull /app.yaml out; copse push --format raw --delete app.yaml /app.yaml", "copse pull /app.yaml out",
              r"(\w+): is .* move the directory away", "mv %s old", HAS_YAML),
-            ("echo 'a: []' >app.yaml", "copse push app.yaml /app", r"(--format \w+) .* new key", "copse push %s app.yaml /app.yaml", HAS_YAML),
+            ("echo '{a: [], b: 1}' >app.yaml", "copse push app.yaml /app", r"(--format \w+) .* new key", "copse push %s app.yaml /app.yaml", HAS_YAML),
             ("seq -f 'k%g: 1' 4097 >app.yaml", "copse push app.yaml /app.yaml", r"(--format \w+)", "copse push %s app.yaml /app.yaml", HAS_YAML),
             ("copse set /k v", "copse pull /k -", "run: (.*) KEY", "%s /k >out", "grep v out"),
             (SPLIT, "copse pull --layer /no /app.yaml out", r"name it with (\S+)", "copse pull --layer /no %s /no /app.yaml out", "test -d out"),
@@ -124,7 +124,7 @@ def test_parts_of_commands_lead_to_the_goal():
 def test_no_command_is_advised_that_cannot_work():
     with Machine() as m:
         user = User(m, "head -c 10485761 /dev/zero >big")
-        assert user.is_told("copse push big /big", "written\n(.*)") == "No value can be that large, so compress or split the file."
+        assert user.is_told("copse push big /big", r"(?s), so (.*)") == "compress or split the file; nothing was written\n"
 
 
 def test_a_slash_after_a_directory_gets_no_warning():
@@ -144,6 +144,26 @@ def test_an_edit_by_hand_is_undone_as_advised():
             assert content(m.dest) == b"by hand"
             pull.send_signal(signal.Signals[re.search(r"send (SIG\w+)", pull.text()).group(1)])
             wait_for(lambda: content(m.dest) == b"one", "the edit stays")
+
+
+def test_reports_keep_their_released_wording():
+    with Machine() as m:
+        def reported(*options):
+            m.pull(*REPORT, *options, status=None)
+            return m.report()["error"]
+        m.store("one")
+        assert reported("--check", "kill -9 $$") == "check ended with signal 9"
+        m.dest.mkdir()
+        assert reported() == "is a directory, but the content is one file"
+        m.dest.rmdir()
+        with m.watch(*REPORT, "--health", "grep -q one dest", "--bake", "100ms") as pull:
+            pull.says("dest: index")
+            m.store("two")
+            pull.says("health command exited with status 1; went back, and refuses this change. Push a fix")
+            released = "health ended with 1; went back, and refuses this change until an input changes or SIGHUP comes"
+            wait_for(lambda: m.report()["error"].startswith(released), "the refusal is not reported")
+        m.replace({"a": "1"})
+        assert reported() == "is a file, but the key is a directory; use --format or --render"
 
 
 def test_pull_tells_people_whether_it_has_written():
