@@ -109,7 +109,7 @@ static void update_peer_url(const struct steps *s, const struct planned_member *
 
 static void begin(const struct steps *s)
 {
-    buf_lit(s->out, "The cluster has not changed yet. Run these commands one at a time, and repeat "
+    buf_lit(s->out, "Only local files have changed. Run these commands one at a time, and repeat "
                     "each copse status\nuntil all members are up. If a host has a --wal-dir, "
                     "follow operate.md instead.\n");
     if (s->change->kind != CHANGE_ADD && s->change->kind != CHANGE_REMOVE)
@@ -250,6 +250,7 @@ static void continue_alone(const struct steps *s)
     buf_lit(s->out, " status\n");
     if (change_is_new_address(s->change, m))
         update_peer_url(s, m, m);
+    buf_printf(s->out, "\nGo on only if status shows %s as the only member.\n", m->name);
     clear_joining_hosts(s);
 }
 
