@@ -26,7 +26,7 @@ enum memory_share {
     SHARE_LOG = 10,        /* entries between two snapshots; three times as much may be cached */
     SHARE_PINNED = 8,      /* old versions, beyond the data limit */
     SHARE_HELD = 4,        /* struct memory_hold */
-    SHARE_WATCHERS = 16,   /* events queued for watchers that do not read */
+    SHARE_WATCHERS = 16,   /* each: unread events, states, and lines of stalled watchers */
     SHARE_LISTINGS = 16,   /* the cache of rendered listings */
     SHARE_PEER = 16,       /* one queue of frames */
     SHARE_UNAPPLIED = 48,  /* entries on their way, each of which is copied several times */

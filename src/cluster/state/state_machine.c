@@ -51,8 +51,7 @@ void state_machine_fini(struct state_machine *s)
 /* ---- publishing ---- */
 
 /* The hub is told before the version changes, so that it can ask what stood below a deleted
- * directory. What it pushes is passed on at the end of the turn: a watcher can read what it is
- * told. */
+ * directory. It wakes the watchers at the end of the turn, so they can read what they are told. */
 void state_machine_publish(struct state_machine *s)
 {
     if (!s->changed)

@@ -4,7 +4,7 @@
 
 struct feed_slot *feed_slot_new(void)
 {
-    struct feed_slot *slot = mem_alloc(sizeof *slot);
+    struct feed_slot *slot = mem_alloc_cached(sizeof *slot);
     *slot = (struct feed_slot){.refs = 1, .index = FEED_EMPTY};
     return slot;
 }
@@ -24,7 +24,7 @@ void feed_slot_free(struct feed_slot *slot)
     do {
         struct feed_slot *next = slot->next;
         event_unref(slot->event);
-        mem_free(slot);
+        mem_free_cached(slot, sizeof *slot);
         slot = next;
     } while (slot != NULL && atomic_fetch_sub(&slot->refs, 1) == 1);
 }

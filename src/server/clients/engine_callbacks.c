@@ -65,7 +65,7 @@ static void deliver(struct client_watch *s, bool has_ended)
     struct delivery *d = w->out_events;
 
     if (d == NULL || d->n == DELIVERY_ITEMS) {
-        d = mem_alloc(sizeof(*d));
+        d = mem_alloc_cached(sizeof(*d));
         d->n = 0;
         w->out_events = d;
         gather(w, &d->mail, MAIL_EVENTS);

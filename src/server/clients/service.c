@@ -108,7 +108,7 @@ static void take_events(struct delivery *d)
         else
             client_watch_woken(d->items[i].watch);
     }
-    mem_free(d);
+    mem_free_cached(d, sizeof(*d));
 }
 
 /* Frees K and returns true if nobody waits for its response any more. */

@@ -34,7 +34,7 @@ enum worker_mail {
 };
 
 /* The watches of one worker that have news from one turn of the engine. */
-#define DELIVERY_ITEMS 64
+#define DELIVERY_ITEMS 63 /* so that it fits into MEM_CACHED_BLOCK_BYTES */
 struct delivery {
     struct mail mail;
     unsigned n;
