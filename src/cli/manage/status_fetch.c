@@ -46,7 +46,7 @@ static void take_response(struct http_exchange *x, struct fail *f)
         f->connection = false;
 }
 
-static void ask_all(const struct session *s, const struct client *c, struct response *responses,
+static void ask_all(const struct session *s, struct client *c, struct response *responses,
                     struct fail *f)
 {
     const struct client_request request = {.method = "GET", .path = SPAN("/v2/status")};
@@ -61,10 +61,13 @@ static void ask_all(const struct session *s, const struct client *c, struct resp
         x->call.deadline_ns = http_deadline_ns(patience_ns);
         client_begin(c, &c->endpoints.items[i], &request, calls, x);
     }
-    buf_lit(&f->text, "no member tells its status");
+    buf_lit(&f->text, "no member reported its status");
     f->connection = true;
-    for (struct http_exchange *x; (x = http_many_wait(calls)) != NULL;)
+    for (struct http_exchange *x; (x = http_many_wait(calls)) != NULL;) {
         take_response(x, f);
+        if (x->fail.cause != FAIL_SILENT) /* that advice is to run this command */
+            client_note_advice(c, &request, &x->reply, &x->fail);
+    }
     http_many_free(calls);
 }
 
@@ -432,7 +435,7 @@ static bool join(struct response *best, struct response *r, const struct respons
     return is_healthy(r->status);
 }
 
-json_t *status_fetch(const struct session *s, struct fail *f)
+json_t *status_fetch(struct session *s, struct fail *f)
 {
     size_t count = s->client.endpoints.count;
     struct response *responses = mem_zalloc((count + ADVERTISED_MAX) * sizeof(*responses));

@@ -9,4 +9,4 @@
 /* Returns the status of the member that knows most. Its problems include what only other endpoints
  * report, and where they contradict it. An endpoint that does not respond is no problem by itself.
  * Returns NULL, with the reasons in `f`, if no endpoint has a status. Free `f` in either case. */
-json_t *status_fetch(const struct session *s, struct fail *f);
+json_t *status_fetch(struct session *s, struct fail *f);

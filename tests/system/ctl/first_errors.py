@@ -11,7 +11,7 @@ from lib.harness import run, wait_for
 from lib.member import PATIENT, Member, copse
 from lib.mock import Mock
 
-STATUSES = {"get /k": 4, "set /k v": 4, "rm /k": 4, "watch /k": 4, "member list": 1}
+STATUSES = {"get /k": 4, "set /k v": 4, "rm /k": 4, "watch /k": 4, "member list": 1, "status": None}
 
 
 def check_advice(url, advice, *options):

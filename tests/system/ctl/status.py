@@ -43,7 +43,7 @@ def test_members_fail_one_by_one():
         wait_for(lambda: last.leader() is None, "the end of the leader")
         assert sorted(re.findall(r"name=(\w+) .* isLeader=false", last.ctl("member", "list", status=1).stdout)) == ["m1", "m2", "m3"]
         last.kill()
-        assert shows(c.all, "no member tells its status") == 2
+        assert shows(c.all, "no member reported its status") == 2
         frozen.kill()
 
 
