@@ -90,7 +90,7 @@ static int take_socket(struct activated *a, int fd, struct span name, struct err
     socklen_t len = sizeof(listening);
     if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listening, &len) < 0 || listening == 0)
         return err_set(e, ERR_USAGE,
-                       "descriptor %d (%.*s) of LISTEN_FDS is no listening stream socket: use "
+                       "descriptor %d (%.*s) of LISTEN_FDS is not a listening stream socket: use "
                        "ListenStream= and Accept=no",
                        fd, (int)name.len, name.ptr);
     if (span_starts(name, SPAN("peer")))

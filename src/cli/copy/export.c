@@ -192,13 +192,18 @@ static void count_left_out(struct exporter *x, const struct buf *dirs, size_t co
 
 static void print_summary(struct exporter *x)
 {
+    bool is_etcdctl = session_is_etcdctl(x->session);
+    const char *hidden = x->hidden    ? "included"
+                         : is_etcdctl ? "only where named"
+                                      : "are included only if you name them";
+
     fprintf(stderr, "%s: export: %llu line%s; hidden keys (_name) %s", x->session->program,
-            (unsigned long long)x->lines, x->lines == 1 ? "" : "s",
-            x->hidden ? "included" : "only where named");
+            (unsigned long long)x->lines, x->lines == 1 ? "" : "s", hidden);
     if (x->left_out > 0)
         fprintf(stderr, ": %llu left out, %s%s (add --hidden)", (unsigned long long)x->left_out,
                 x->left_out == 1 ? "" : "such as ", buf_cstr(&x->first_left_out));
-    fprintf(stderr, "; no users, roles or indexes\n");
+    fprintf(stderr, "; %s\n",
+            is_etcdctl ? "no users, roles or indexes" : "accounts and indexes are not included");
 }
 
 /* Fills DIRS with the clean keys of the arguments. False: a key would be written twice. */
@@ -210,7 +215,7 @@ static bool take_dirs(const struct exporter *x, const struct opts *o, struct buf
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < count; k++) {
             if (i != k && covers(x, &dirs[k], buf_as_span(&dirs[i]))) {
-                fprintf(stderr, "%s is in %s already: name only one of them\n", buf_cstr(&dirs[i]),
+                fprintf(stderr, "%s is inside %s: name only one of them\n", buf_cstr(&dirs[i]),
                         buf_cstr(&dirs[k]));
                 return false;
             }

@@ -47,7 +47,7 @@ static enum exit_status read_input(struct tree_input *in, const struct opts *o)
     if (is_file)
         close(fd);
     if (rc == 0 && opts_flag(o, "delete") && in->exported_count == 0) {
-        buf_lit(&why, "--delete needs an input of copse export that is complete: its last line is "
+        buf_lit(&why, "--delete needs the complete output of copse export, which ends with a line "
                       "such as {\"exported\":\"/\"}");
         rc = -EINVAL;
     }

@@ -187,7 +187,7 @@ static void describe_status(const struct http_reply *reply, struct fail *f)
     if (f->code != 0)
         return;
     fail_clear(f);
-    buf_printf(&f->text, "the server answers with status %d", reply->status);
+    buf_printf(&f->text, "the server responded with HTTP status %d", reply->status);
     if (text.len > 0 && text.len <= SHOWN_BYTES)
         buf_printf(&f->text, ": %.*s", (int)text.len, text.ptr);
 }

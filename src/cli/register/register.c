@@ -92,7 +92,7 @@ static int catch_signals(void)
 static enum exit_status check_arguments(const struct opts *o)
 {
     if (o->args_count != 2 || o->args[0][0] == '\0')
-        return session_refuse("give a key and a value: copse register [options] KEY VALUE");
+        return session_refuse("usage: copse register [options] KEY VALUE");
     if (!jsonw_is_utf8(span_of(o->args[1])))
         return session_refuse("the value must be UTF-8");
     if (opts_get(o, "health")->set && opts_text(o, "health")[0] == '\0')

@@ -20,7 +20,7 @@ static void tell_obstacle(struct registration *r, enum registration_obstacle obs
 {
     static const char *const texts[] = {
         [OBSTACLE_OTHER_LEASE] = "is held with another value. Waiting until it has gone",
-        [OBSTACLE_OTHER_KEY] = "exists and is no lease. Remove it, or choose another key",
+        [OBSTACLE_OTHER_KEY] = "exists and is not a lease. Remove it, or choose another key",
         [OBSTACLE_UNREADABLE_KEY] = "exists, and this user may not read it. Waiting until it has "
                                     "gone",
     };
@@ -122,7 +122,7 @@ enum exit_status registration_end(struct registration *r)
     enum exit_status status = EXIT_FINE;
 
     if (r->state != REGISTRATION_ABSENT && !remove_key(r, &f)) {
-        fprintf(stderr, "Error:  %s cannot be removed, and may stay until its ttl ends: %.*s\n",
+        fprintf(stderr, "Error:  %s cannot be removed, and may stay until its TTL expires: %.*s\n",
                 r->key, first_line_bytes(&f.text), buf_cstr(&f.text));
         status = f.code != 0 ? EXIT_SERVER : EXIT_CONNECTION;
     }

@@ -344,7 +344,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
     int64_t wait_ns = opts_int(o, "wait");
 
     if (opts_get(o, "wait")->set && wait_ns == 0)
-        return session_refuse("--wait must be above 0; leave it out to wait for ever");
+        return session_refuse("--wait must be above 0; leave it out to wait forever");
     if (wait_ns > 0)
         client_limit_time(&s->client, wait_ns);
     w.stream.deadline_ns = s->client.limit_ns;

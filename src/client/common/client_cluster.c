@@ -74,7 +74,7 @@ bool client_take_new_cluster(struct client *c, const struct http_reply *reply, u
     }
     fprintf(stderr,
             "Warning: the cluster %" PRIx64
-            " has not answered for %d s. Going on with the cluster %" PRIx64 ".\n",
+            " has not answered for %d s. Switching to the cluster %" PRIx64 ".\n",
             c->cluster.id, FOLLOWED_CLUSTER_GONE_S, id);
     c->cluster = (struct followed_cluster){.id = id};
     c->has_warned_of_cluster = false;

@@ -111,7 +111,7 @@ static int corrupt(struct err *e, const char *what)
 /* What the cursor has found. */
 static int misread(const struct load *l, const struct line *line, struct err *e)
 {
-    return err_set(e, ERR_CORRUPT, "byte %" PRIu64 ": here should stand %s",
+    return err_set(e, ERR_CORRUPT, "byte %" PRIu64 ": expected %s",
                    l->offset + (uint64_t)(line->at - l->start), line->want);
 }
 
@@ -182,7 +182,7 @@ static int read_account(struct load *l, struct line *line, struct err *e)
     struct accounts *a = l->accounts;
 
     if (a == NULL)
-        return corrupt(e, "users and roles stand behind a line of their own");
+        return corrupt(e, "users or roles without their header line");
     if (l->part == PART_USERS ? dump_read_user(line, a) : dump_read_role(line, a))
         return 0;
     return line->want != NULL ? misread(l, line, e)
@@ -343,7 +343,7 @@ static int read_line(struct load *l, struct line *line, struct err *e)
         if (!span_starts(span_make(line->at, (size_t)(line->end - line->at)), kinds[i].begins))
             continue;
         if (kinds[i].part < l->part || (kinds[i].part == l->part && !kinds[i].many))
-            return corrupt(e, "this kind of line does not stand here");
+            return corrupt(e, "this kind of line is not allowed here");
         if (l->part == PART_PAST && kinds[i].part > PART_PAST && !load_past_end(l->past, line))
             return misread(l, line, e);
         l->part = kinds[i].part;
@@ -360,7 +360,7 @@ static int take_line(struct load *l, const char *bytes, size_t len)
     struct line line = {.at = bytes, .end = bytes + len - 1};
 
     l->start = bytes;
-    int rv = l->part == PART_END ? corrupt(&l->err, "bytes behind the end")
+    int rv = l->part == PART_END ? corrupt(&l->err, "bytes after the end")
                                  : read_line(l, &line, &l->err);
     if (rv == 0 && line.at < line.end)
         rv = corrupt(&l->err, "more than one object");

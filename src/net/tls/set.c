@@ -112,7 +112,7 @@ static int read_identity(struct tls_set *s, const struct tls_conf *conf, struct 
     rc = gnutls_certificate_set_x509_key_mem2(s->credentials, &cert, &key, GNUTLS_X509_FMT_PEM,
                                               NULL, GNUTLS_PKCS_PLAIN);
     if (rc == GNUTLS_E_CERTIFICATE_KEY_MISMATCH)
-        rc = err_set(e, ERR_MALFORMED, "tls: the key in %s is not that of the certificate in %s",
+        rc = err_set(e, ERR_MALFORMED, "tls: the key in %s does not match the certificate in %s",
                      conf->key_file, conf->cert_file);
     else if (rc < 0)
         rc = refuse_key(e, conf->key_file, (const char *)key.data, rc);
@@ -147,8 +147,10 @@ static int add_revoked(struct tls_set *s, gnutls_x509_trust_list_t list, const c
         return rc;
     if (!crl_is_signed(&crl, list)) {
         crl_fini(&crl);
-        return err_set(e, ERR_MALFORMED,
-                       "%s: a revocation list in it is not signed by an authority of ours", path);
+        return err_set(
+            e, ERR_MALFORMED,
+            "%s: a revocation list in it is not signed by a trusted certificate authority (CA)",
+            path);
     }
 
     /* Without GNUTLS_TL_VERIFY_CRL, which refuses lists that should have been renewed. */

@@ -201,7 +201,7 @@ static void drop_lost(struct snapshot_sender *u)
         struct job *j = CP_CONTAINER_OF(at, struct job, place);
 
         if (j->sent > 0 && !atomic_load(&j->link->up) && now > j->moved_ms + CALL_SILENCE_MS)
-            fail(j, "the peer is out of reach");
+            fail(j, "the peer is unreachable");
     }
 }
 

@@ -72,7 +72,7 @@ static const char crowded_response[] =
 static void on_refused(void *ctx)
 {
     (void)ctx;
-    log_seldom(LOG_WARN, "proxy.crowded", LOG_S("effect", "new connections get 503"),
+    log_seldom(LOG_WARN, "proxy.crowded", LOG_S("effect", "new connections get HTTP 503"),
                LOG_S("do", "raise --max-connections, --max-memory or the limit of open files"));
 }
 

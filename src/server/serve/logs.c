@@ -66,10 +66,10 @@ int logs_check(const struct options *o, struct err *e)
 {
     enum log_level level;
     if (!find_level(o->log_level, &level))
-        return err_set(e, ERR_USAGE, "--log-level=%s: it is one of debug, info, warn, error",
+        return err_set(e, ERR_USAGE, "--log-level=%s: use one of debug, info, warn, error",
                        o->log_level);
     if (!is(o->log_format, "text") && !is(o->log_format, "json"))
-        return err_set(e, ERR_USAGE, "--log-format=%s: it is text or json", o->log_format);
+        return err_set(e, ERR_USAGE, "--log-format=%s: use text or json", o->log_format);
     return check_places(o, e);
 }
 
@@ -117,7 +117,7 @@ int logs_start(struct logs *l, const struct options *o, struct err *e)
         rv = log_rotation_parse(&l->rotation, o->log_rotation_config, e);
     if (rv == 0 && l->rotation.compress)
         log_warn("option.no_effect", LOG_S("flag", "log-rotation-config-json"),
-                 LOG_S("reason", "compress: old files stay as they were written"));
+                 LOG_S("reason", "compress: old files are not compressed"));
     if (rv == 0 && o->access_log[0] != '\0')
         rv = linelog_new(&l->access, "access", o->access_log, e);
     if (rv == 0 && o->audit_log[0] != '\0')

@@ -70,7 +70,7 @@ void resources_warn(const struct resources *r)
     if (r->memory.limit_bytes > r->allowed_bytes)
         log_warn("memory.limit_too_high", LOG_U("limit_bytes", r->memory.limit_bytes),
                  LOG_U("allowed_bytes", r->allowed_bytes),
-                 LOG_S("effect", "the system may end copse before it refuses writes"),
+                 LOG_S("effect", "the system may kill copse before it refuses writes"),
                  LOG_S("do", "lower --max-memory, or leave it out"));
 }
 

@@ -181,5 +181,6 @@ int replay_entry(struct etcd_store *s, struct span entry, int64_t now_ns, uint64
     *term = m.number[TERM];
     if (known)
         return 0;
-    return err_set(e, ERR_CORRUPT, "entry %" PRIu64 " is none that etcd writes", m.number[INDEX]);
+    return err_set(e, ERR_CORRUPT, "entry %" PRIu64 " is not a valid entry of etcd",
+                   m.number[INDEX]);
 }

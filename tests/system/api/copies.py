@@ -272,8 +272,8 @@ def test_bad_input_changes_nothing():
                 ((), good + good, "line 2: /new is already on line 1"),
                 ((), good + '{"key":"/d","value":"1"}', "line 2: on the server /d is a directory; delete it, or use --delete"),
                 ((), good + '{"key":"/a/b","value":"1"}', "line 2: on the server /a is a file"),
-                (("--delete",), "", "--delete needs an input of copse export that is complete"),
-                (("--delete",), good, "--delete needs an input of copse export that is complete"),
+                (("--delete",), "", "--delete needs the complete output of copse export"),
+                (("--delete",), good, "--delete needs the complete output of copse export"),
                 (("/no/such/file",), "", "open /no/such/file: No such file or directory")):
             _, messages = client(b, "import", *words, text=text, status=1)
             assert message in messages and messages.endswith("; nothing was written\n"), messages
@@ -297,7 +297,7 @@ def test_refused_by_the_server():
         lines = ['{"key":"/k%d","value":"1"}\n' % n for n in range(300)]
         lines[17] = '{"key":"/%s","value":"1"}\n' % ("x" * 17000)
         _, messages = client(b, "import", text="".join(lines) + '{"exported":"/"}', status=4)
-        assert "Error:  line 18: the server answers with status 414: " in messages and " of 300 lines done; run it again after the fix\n" in messages, messages
+        assert "Error:  line 18: the server responded with HTTP status 414: " in messages and " of 300 lines done; run it again after the fix\n" in messages, messages
         user = json.dumps({"user": "root", "password": "r"})
         assert b.ask("PUT", "/v2/auth/users/root", user)[0] == 201 and b.ask("PUT", "/v2/auth/enable")[0] == 200
         b.ask("PUT", "/v2/auth/roles/guest", json.dumps({"role": "guest", "revoke": {"kv": {"read": [], "write": ["/*"]}}}),

@@ -170,7 +170,7 @@ def test_print_config_refuses_what_a_start_refuses():
         os.symlink("/absent/place", link)
         url = ["--advertise-client-urls", "https://a:1", "--listen-client-urls", "https://127.0.0.1:%d" % free_port()]
         twice = "http://127.0.0.1:%d" % free_port()
-        for flags, reason in ((["--log-level", "loud"], "it is one of debug"),
+        for flags, reason in ((["--log-level", "loud"], "use one of debug"),
                               (["--initial-cluster", "a=http://b:1"], "couldn't find local name"),
                               ([*url, "--cert-file", "/absent/c", "--key-file", "/absent/k"], "open /absent/"),
                               (["--peer-client-cert-file", "/absent/c", "--peer-client-key-file", "/absent/k"], "open /absent/"),

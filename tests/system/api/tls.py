@@ -345,7 +345,7 @@ def test_broken_files():
         assert shown(s) == before
         shutil.copy(certs("peer")[1], s.key)  # good, but of another certificate
         s.process.send_signal(signal.SIGHUP)
-        wait_for(lambda: any("is not that of the certificate" in line for line in s.lines("tls.reload")),
+        wait_for(lambda: any("does not match the certificate" in line for line in s.lines("tls.reload")),
                  "a line about the wrong key")
         assert shown(s) == before
         shutil.copy(certs("peer")[0], s.cert)
@@ -447,10 +447,10 @@ def test_starts_that_are_refused():
             (["--cert-file", cert + "x", "--key-file", key], "open %sx: no such file" % cert),
             (["--cert-file", key, "--key-file", key], key + ": "),
             (["--cert-file", version_1, "--key-file", key], version_1 + ": invalid certificate; if it has extensions"),
-            (["--cert-file", cert, "--key-file", other], "the key in %s is not that of" % other),
+            (["--cert-file", cert, "--key-file", other], "the key in %s does not match" % other),
             (["--cert-file", cert, "--key-file", key, "--trusted-ca-file", key], key + ": "),
             (["--cert-file", cert, "--key-file", key, "--trusted-ca-file", ca(), "--client-crl-file",
-              os.path.join(here, "others", "crl.pem")], "not signed by an authority"),
+              os.path.join(here, "others", "crl.pem")], "not signed by a trusted"),
             ([], "must be provided for url " + url)):
         code, _, why = copse("serve", "--data-dir", os.path.join(here, "refused"), *https, *flags)
         assert code in (1, 2) and words in why, (flags, code, why)

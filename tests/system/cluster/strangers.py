@@ -88,7 +88,7 @@ def test_a_new_cluster_is_taken_when_the_old_one_is_gone():
             wait_for(lambda: any(has_changed() for has_changed in changes), "nobody takes the new cluster")
             assert time.monotonic() - began >= GONE_S - 1
             wait_for(lambda: all(has_changed() for has_changed in changes), "not all take the new cluster")
-            pull.says("Going on with the cluster")
+            pull.says("Switching to the cluster")
             proxy.logs("proxy.new_cluster")
 
 
@@ -102,7 +102,7 @@ def test_a_cluster_without_a_leader_is_not_gone():
             client.says(SKIPPED)
             end = time.monotonic() + GONE_S + 10
             wait_for(lambda: keys_of(stranger) or time.monotonic() > end, "time stands still", pause_s=1)
-            assert keys_of(stranger) == [] and "Going on" not in client.text()
+            assert keys_of(stranger) == [] and "Switching to" not in client.text()
             proxy.has("/k", "real")
             g.start(down)
 

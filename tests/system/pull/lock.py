@@ -66,7 +66,7 @@ def test_new_cluster_is_waited_for_once():
             shutil.rmtree(m.data)
             m.start("--initial-cluster-token", "restored")
             m.becomes("current", index=m.store("restored,"))
-            assert m.loads() == "good,new,restored," and pull.text().count("Going on with the cluster") == 1, pull.text()
+            assert m.loads() == "good,new,restored," and pull.text().count("Switching to the cluster") == 1, pull.text()
 
 
 def test_frozen_member_and_lost_majority_are_no_failure():

@@ -128,12 +128,12 @@ def test_deleted_key_returns(m):
 def test_keys_of_others_are_left_alone(m):
     killed_predecessor(m, "/rival", "other")
     m.put("/plain", "v")
-    for key, warning, value in ("/rival", "is held with another value", "other"), ("/plain", "is no lease", "v"):
+    for key, warning, value in ("/rival", "is held with another value", "other"), ("/plain", "is not a lease", "v"):
         with register(m, key) as client:
             client.says(warning)
         assert client.returncode == 0 and m.get(key) == value
     with register(m, "/plain") as client:
-        client.says("is no lease")
+        client.says("is not a lease")
         m.ask("DELETE", "/v2/keys/plain")
         client.says("is registered")
 
@@ -223,7 +223,7 @@ def test_renewals_take_a_new_password_from_the_file(_):
 
 
 def test_wrong_arguments_are_refused(m):
-    for words, text in ((["/k"], "give a key and a value"), (["", "v"], "give a key and a value"),
+    for words, text in ((["/k"], "usage: copse register"), (["", "v"], "usage: copse register"),
                         (["--health", "", "/k", "v"], "--health needs a command"), (["/k", "\udcff"], "must be UTF-8"),
                         (["--ttl", "0", "/k", "v"], "from 1 to 86400"), (["--ttl", "1d1s", "/k", "v"], "from 1 to 86400"),
                         (["--host", "localhost", "/{host}", "v"], 'cannot be "localhost"'), (["--host", "a/b", "/{host}", "v"], "cannot be"),

@@ -146,8 +146,8 @@ unsigned disk_log_fits(const struct engine_env *env, const struct log_entry *ent
         bytes += entries[i++].payload->len + WAL_RECORD_BYTES;
     if (i < n)
         log_seldom(LOG_WARN, "wal.behind", LOG_U("bytes", bytes),
-                   LOG_S("effect", "new writes wait until the disk has taken those before them"),
-                   LOG_S("do", "if this goes on, check the disk with dmesg and iostat"));
+                   LOG_S("effect", "new writes wait until the earlier ones are on disk"),
+                   LOG_S("do", "if this continues, check the disk with dmesg and iostat"));
     return i;
 }
 

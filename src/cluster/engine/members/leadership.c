@@ -85,9 +85,9 @@ static void look_at_disk(struct leadership *l, uint64_t appended, uint64_t now)
     if ((!full && !stuck) || now < l->rest_ms || !leads_others(l))
         return;
     /* A leader with a full disk blocks the whole cluster: others may have room. */
-    if (full && hand_over(l, "the log has no room on this member's disk") == 0)
+    if (full && hand_over(l, "this member's disk is full") == 0)
         l->rest_ms = now + NO_ROOM_REST_MS;
-    else if (!full && hand_over(l, "the log makes no headway on this member's disk") == 0)
+    else if (!full && hand_over(l, "this member's disk hangs") == 0)
         l->rest_ms = now + REST_MS;
 }
 

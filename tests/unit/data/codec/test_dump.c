@@ -245,7 +245,7 @@ TEST(damage)
     }
     buf_char(&bytes, '\n');
     ck_assert_int_eq(snap_load(buf_as_span(&bytes), 1, &r, &e), ERR_CORRUPT);
-    ck_assert_ptr_nonnull(strstr(e.text, "bytes behind the end"));
+    ck_assert_ptr_nonnull(strstr(e.text, "bytes after the end"));
     buf_fini(&bytes);
 }
 
@@ -305,8 +305,8 @@ static const struct {
     {"65 bits", HEAD ROOT "{\"file\":\"/a\",\"c\":18446744073709551616,\"m\":1,\"v\":\"\"}\n",
      "64 bits"},
     {"unknown member of a line", HEAD ROOT "{\"file\":\"/a\",\"c\":1,\"m\":1,\"l\":7,\"v\":\"\"}\n",
-     "should stand ,\"v"},
-    {"blank", HEAD ROOT "{\"file\": \"/a\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "should stand \""},
+     "expected ,\"v"},
+    {"blank", HEAD ROOT "{\"file\": \"/a\",\"c\":1,\"m\":1,\"v\":\"\"}\n", "expected \""},
     {"text as base64", HEAD ROOT "{\"file\":\"/a\",\"c\":1,\"m\":1,\"v64\":\"YQ==\"}\n", "text"},
     {"bits beyond the bytes", HEAD ROOT "{\"file\":\"/a\",\"c\":1,\"m\":1,\"v64\":\"/h==\"}\n",
      "base64"},
@@ -331,9 +331,9 @@ static const struct {
     {"node after an event",
      HEAD ROOT "{\"event\":9,\"action\":\"set\",\"path\":\"/f\",\"json\":{}}\n"
                "{\"file\":\"/a\",\"c\":1,\"m\":1,\"v\":\"\"}\n",
-     "does not stand here"},
+     "is not allowed here"},
     {"member after a node", HEAD ROOT "{\"member\":\"00000000000000aa\",\"role\":\"spare\"}\n",
-     "does not stand here"},
+     "is not allowed here"},
     {"members out of order",
      HEAD "{\"member\":\"00000000000000ab\",\"role\":\"spare\"}\n"
           "{\"member\":\"00000000000000aa\",\"role\":\"spare\"}\n" ROOT,
