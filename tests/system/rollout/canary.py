@@ -273,7 +273,7 @@ def test_layers_and_templates_with_accounts_tls_and_proxy():
                        *(["--live", "pool=/cfg/pool"] if name == "b" else []),
                        "--render", 'cat "$COPSE_TEMPLATE"; tr -dc "a-z0-9" | sed s/port//; echo', key="/cfg/all.yaml", connection=as_user(name))
         site.settles()
-        assert "right to read the reports" in push(*ONE, user="blind", status=4, template="new-")[0]
+        assert "permission to read the reports" in push(*ONE, user="blind", status=4, template="new-")[0]
         assert "110: " in push(*ONE, user="reader", status=4)[0]
         assert "101: " in push(*ONE, env=environment(COPSE_FENCE="/cfg/pool@1"), status=4)[0]
         assert push(*ONE, status=6, **{"b.yaml": "port: bad\n"})[:4] == ["trying on a", "a passed", "trying on b", "b failed: health ended with 1"]
