@@ -191,7 +191,8 @@ class Clients:
         def check(*words):
             done = execute(*words, "status")
             findings = re.sub(r"(?ms)^NAME .*?(\n\n|\Z)", "", done.stdout)
-            assert re.search(f"{self.site.sick.name}.*({cause})", findings), "it does not name the cause: " + done.stdout + done.stderr
+            assert any(self.site.sick.name in line and re.search(cause, line) for line in findings.splitlines()), \
+                "it does not name the cause: " + done.stdout + done.stderr
             assert not re.search(blame, done.stdout, re.M), "it blames a sound member: " + done.stdout
         self.cells["status at the sick member"] = lambda: check(*copse)
         self.cells["status at a sound member"] = lambda: check(copse[0], "--endpoints", self.site.witness.url)

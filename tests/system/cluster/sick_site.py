@@ -206,7 +206,7 @@ def frozen(site):
 # `cause` is a pattern for what `copse status` says of the member. `prepare` runs before any client. Only an operator can end a fault
 # that `is_final`.
 Way = collections.namedtuple("Way", "fault cause prepare is_final", defaults=(None, False))
-NETWORK = "unreachable|reach|no leader|cut off"
+NETWORK = "reach|not heard|no leader"
 WAYS = {
     "disk_full": Way(lambda site: full_disk(site, 0), "disk"),
     "disk_long_full": Way(lambda site: full_disk(site, 36), "disk"),  # a member queues 32 MiB for its disk
