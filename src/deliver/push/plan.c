@@ -4,6 +4,7 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/limits.h"
+#include "client/common/key_request.h"
 #include "client/common/preview.h"
 #include "client/program/shell.h"
 #include "client/tree/key_path.h"
@@ -177,6 +178,18 @@ static bool refuse_other_kind(struct planner *p, const struct listing_node *n)
                          : "is a value on the server, but a directory in the source");
 }
 
+static bool fits_into_set(struct span value)
+{
+    struct buf form = {0};
+
+    pair_value(&form, value);
+
+    bool fits = form.len <= LIMIT_FORM_BYTES;
+
+    buf_fini(&form);
+    return fits;
+}
+
 static void advise_on_size(struct planner *p)
 {
     struct buf *error = &p->plan->error, *out = &p->plan->advice;
@@ -185,8 +198,8 @@ static void advise_on_size(struct planner *p)
         buf_lit(error, ". Push its parts one by one, or the file as one value with --format raw");
     } else if (p->top->kind == TREE_DIR) {
         buf_lit(error, ". Push its files or subdirectories one by one");
-    } else if (p->top->value_bytes > LIMIT_FORM_BYTES) {
-        buf_lit(error, ". No value can be that large, so compress or split the file");
+    } else if (!fits_into_set(tree_entry_value(p->top))) {
+        buf_lit(error, ". Compress or split the file");
     } else {
         buf_lit(
             out,

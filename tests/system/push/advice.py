@@ -64,7 +64,7 @@ def test_commands_work_as_they_stand():
             (YAML, "copse push --format raw app.yaml /site/", "copse pull /site out; cmp app.yaml out/app.yaml"),
             (YAML, "copse push app.yaml /app.yaml", HAS_YAML),
             (SPLIT, "copse push --format raw app.yaml /app.yaml", HAS_YAML),
-            ("head -c 10485760 /dev/urandom >big", "copse push big /big", "copse pull /big out; cmp big out"),
+            ("head -c 10485754 /dev/zero >big", "copse push big /big", "copse pull /big out; cmp big out"),
             (REPO + "; copse set /d/a/b 1; copse set /d/other 1", "copse push d /d", "copse push d /d; copse get /d/other"),
             (REPO + "; copse set /top/d 1", "copse push . /top", "copse push . /top"),
             (REPO + "; copse mkdir --ttl 900 /d", "copse push d /d", 'test -z "$(copse push d /d 2>&1 >/dev/null)"; copse get /d/a'),
@@ -123,8 +123,8 @@ def test_parts_of_commands_lead_to_the_goal():
 
 def test_no_command_is_advised_that_cannot_work():
     with Machine() as m:
-        user = User(m, "head -c 10485761 /dev/zero >big")
-        assert user.is_told("copse push big /big", r"(?s), so (.*)") == "compress or split the file; nothing was written\n"
+        user = User(m, "head -c 10485755 /dev/zero >big")  # one byte more than set can send
+        assert user.is_told("copse push big /big", r"(?s)bytes\. (.*)") == "Compress or split the file; nothing was written\n"
 
 
 def test_a_slash_after_a_directory_gets_no_warning():

@@ -117,7 +117,7 @@ def save(m, name, content):
 
 def assert_refused(m, message, *words):
     text = m.ctl("push", *words, status=1).stderr
-    assert message in text and "; nothing was written\n" in text and m.node("/no") is None, (message, text)
+    assert message in text and text.endswith("; nothing was written\n") and m.node("/no") is None, (message, text)
     return text
 
 
@@ -134,7 +134,7 @@ def test_files_as_people_save_them(m):
 def test_refused_files(m):
     for suffix, content, message in REFUSED:
         text = assert_refused(m, message, save(m, "refused." + suffix, content), "/no")
-        assert "--format raw" in text or "--allow-empty" in text or "run: copse set" in text, text
+        assert "--format raw" in text or "--allow-empty" in text or "Compress or split" in text, text
     for content in "- a", "a/b: 1":
         assert_refused(m, "--format raw stores the file as one value, and pull --typed", save(m, "refused.yaml", content), "/no")
     assert_refused(m, "32 MiB", "/dev/zero", "/no")
