@@ -130,7 +130,8 @@ def test_an_index_file_with_a_classic_server():
             path = pathlib.Path(scratch, "index")
             path.write_text("%d c\n" % noted, encoding="ascii")
             server = Script((10, event(12)), (14,), classic=True)
-            same(follow(server, "exec-watch", "--index-file", path, "/k", "--", "printenv", "ETCD_WATCH_VALUE")[:2], (wanted, shown))
+            asked, out, errors = follow(server, "exec-watch", "--index-file", path, "/k", "--", "printenv", "ETCD_WATCH_VALUE")
+            same((asked, out, "no longer known" in errors), (wanted, shown, noted > 10))
             same(path.read_text(encoding="ascii"), "14 c\n")
 
 
