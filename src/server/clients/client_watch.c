@@ -107,7 +107,7 @@ static bool count_missed(struct client_watch *s, unsigned news)
 static void report_stuck(const struct client_watch *s)
 {
     atomic_fetch_add_explicit(&s->worker->server->overflows, 1, memory_order_relaxed);
-    log_warn("watch.stuck", LOG_U("undelivered", s->stream.queue.n),
+    log_warn("watch.stuck", LOG_U("index", s->stream.at),
              LOG_S("do", "find the client that does not read its watch; it was disconnected"));
 }
 
