@@ -58,8 +58,7 @@ static struct api_request request_of(const struct request *k)
     };
 }
 
-/* Gives the write to the engine. Its response needs its room now, because a write that is done
- * cannot be refused. */
+/* Gives the write to the engine. */
 static void propose(struct request *k, struct proposal *p, size_t echo_bytes)
 {
     struct worker *w = k->worker;
@@ -67,8 +66,7 @@ static void propose(struct request *k, struct proposal *p, size_t echo_bytes)
     request_drop_body(k);
     p->owner = k;
     p->done = engine_callback_written;
-    if ((echo_bytes <= k->counted_bytes || request_count_bytes(k, echo_bytes)) &&
-        engine_propose(w->server->api->engine, &p)) {
+    if (request_reserve_response(k, echo_bytes) && engine_propose(w->server->api->engine, &p)) {
         w->loop.awaited++;
         worker_gave(w);
         return;

@@ -35,6 +35,14 @@ bool request_count_bytes(struct request *k, size_t bytes)
     return bytes == 0 || others == 0 || others + bytes <= room; /* one is always possible */
 }
 
+bool request_reserve_response(struct request *k, size_t bytes)
+{
+    if (bytes <= k->counted_bytes || request_count_bytes(k, bytes))
+        return true;
+    k->has_overdrawn = !atomic_exchange(&k->worker->server->overdrawn, true);
+    return k->has_overdrawn;
+}
+
 void request_drop_body(struct request *k)
 {
     if (k->body.cap == 0)
@@ -86,6 +94,8 @@ void request_free(struct request *k)
     secret_free(k->secret);
     request_drop_body(k);
     (void)request_count_bytes(k, 0);
+    if (k->has_overdrawn)
+        atomic_store(&k->worker->server->overdrawn, false);
     buf_fini(&k->if_match);
     buf_fini(&k->if_none_match);
     mem_free(k);

@@ -101,6 +101,7 @@ struct http_server {
     atomic_size_t path_bytes;    /* of their paths, beyond what connection_bytes covers */
     atomic_size_t stalled_bytes; /* kept for watchers that do not read */
     atomic_size_t bodies;        /* of requests and replies, see LIMIT_BODIES_BYTES */
+    atomic_bool overdrawn;       /* the response of one write may exceed the room for bodies */
     atomic_uint_fast64_t overflows, refused_watches;
     atomic_uint_fast64_t resets[RESET_REASONS];
     struct shared_pins shared_pins;
