@@ -129,6 +129,8 @@ static void reset(void)
             sim->member[i].unproven = false;
     memset(sim->stream, 0, sizeof(sim->stream));
     memset(sim->client, 0, sizeof(sim->client));
+    for (size_t i = 0; i < CP_COUNT(sim->watch); i++)
+        subscription_release(&sim->watch[i].w.subscription);
     memset(sim->watch, 0, sizeof(sim->watch));
     memset(sim->key_modified, 0, sizeof(sim->key_modified));
     memset(sim->term_leader, 0, sizeof(sim->term_leader));
