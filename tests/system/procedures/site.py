@@ -49,7 +49,7 @@ def succeeds(host, command):
 
 def has_worked(done):
     """`copse status` also exits with 5 if its only complaint is an even number of members. An operator reads that, and goes on."""
-    only_even = r"\d of \d members up.*\n\n(.+\n)+\n\d members survive no more failures.*\n.*\n"
+    only_even = r"\d of \d members up.*\n\n(.+\n)+(\nfeature level \d+\n)?\n\d members survive no more failures.*\n.*\n"
     return done.returncode == 0 or done.returncode == 5 and re.fullmatch(only_even, done.stdout) is not None
 
 
