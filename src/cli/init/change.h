@@ -20,6 +20,9 @@ enum change_kind {
 
 struct planned_change {
     enum change_kind kind;
+    /* An option has named the kind. Without one, members may be added before the first member's
+     * first start, for which it still needs the state "new". */
+    bool cluster_exists;
     struct member_list before, after;
     size_t first_joining; /* in `after` */
     /* The member of `before` that is replaced, moved or removed, or that continues alone. */

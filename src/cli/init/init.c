@@ -236,7 +236,7 @@ static int plan_members(struct init *in, struct err *e)
         if (c->kind == CHANGE_REBUILD || i >= c->first_joining ||
             change_is_new_address(c, &c->after.members[i]))
             rc = plan_member(in, i, e);
-    if (rc == 0 && change_outgrows_one(c))
+    if (rc == 0 && c->cluster_exists && change_outgrows_one(c))
         rc = plan_outgrown_member(in, e);
     if (rc == 0)
         rc = plan_shell(in, e);
@@ -335,14 +335,14 @@ static int take_extra_hosts(struct planned_change *c, const struct opts *o, stru
 static int take_kind(struct planned_change *c, const struct opts *o, struct err *e)
 {
     static const char *const options[CHANGE_KINDS] = {
-        [CHANGE_RENEW] = "renew",   [CHANGE_REPLACE] = "replace", [CHANGE_MOVE] = "move",
-        [CHANGE_REMOVE] = "remove", [CHANGE_REBUILD] = "rebuild",
+        [CHANGE_ADD] = "add",   [CHANGE_RENEW] = "renew",   [CHANGE_REPLACE] = "replace",
+        [CHANGE_MOVE] = "move", [CHANGE_REMOVE] = "remove", [CHANGE_REBUILD] = "rebuild",
     };
 
-    for (enum change_kind kind = CHANGE_RENEW; kind < CHANGE_KINDS; kind++) {
+    for (enum change_kind kind = CHANGE_ADD; kind < CHANGE_KINDS; kind++) {
         if (!opts_flag(o, options[kind]))
             continue;
-        if (c->kind != CHANGE_ADD)
+        if (c->cluster_exists)
             return err_set(e, ERR_USAGE, "give either --%s or --%s", options[c->kind],
                            options[kind]);
         if (c->before.n == 0)
@@ -350,6 +350,7 @@ static int take_kind(struct planned_change *c, const struct opts *o, struct err 
                            "%s has no cluster. --%s needs the directory of an earlier init",
                            o->args[0], options[kind]);
         c->kind = kind;
+        c->cluster_exists = true;
     }
     if (c->kind == CHANGE_REMOVE && opts_get(o, "days")->set)
         return err_set(e, ERR_USAGE, "--remove makes no certificate, so leave out --days");
@@ -448,6 +449,7 @@ static const struct opt_def init_defs[] = {
      .text = "comma-separated names for the certificates of all members, such as that of a load "
              "balancer"},
     {.name = "renew", .kind = OPT_BOOL, .text = "renew the certificates of all members"},
+    {.name = "add", .kind = OPT_BOOL, .text = "add the named members to a running cluster"},
     {.name = "replace",
      .kind = OPT_BOOL,
      .text = "let the named member join again after it has lost its data"},

@@ -2,8 +2,9 @@
 
 #include "cli/init/settings.h"
 
-#define VARIABLES "/etc/default/copse"
-#define DATA      "/var/lib/copse"
+#define VARIABLES    "/etc/default/copse"
+#define SET_EXISTING "sed -i '/^initial-cluster-state:/s/new/existing/' "
+#define DATA         "/var/lib/copse"
 
 struct steps {
     struct buf *out;
@@ -177,8 +178,11 @@ static void prepare_addition(const struct steps *s)
                    "\nTell %s that it is no longer alone, or it would start a second cluster if it "
                    "lost its data:\n\n",
                    first->name);
-        on_host(s, first,
-                "sed -i '/^initial-cluster-state:/s/new/existing/' /etc/copse/copse.yaml");
+        if (!s->change->cluster_exists) {
+            buf_lit(s->out, "  " SET_EXISTING);
+            settings_path(s->out, s->dir, first->name, "copse.yaml\n");
+        }
+        on_host(s, first, SET_EXISTING "/etc/copse/copse.yaml");
         on_host(s, first, "systemctl restart copse");
         by_hand(s, first, "restart its server with the new copse.yaml");
     }

@@ -104,7 +104,7 @@ def test_later_runs_overwrite_only_certificates(top):
         f.write(before["p/admin/members"] + "\n")
     assert "copse member add b 'https://i:2380'" in init(top, "p", "a=h", "b=i", "c=j").stdout
     after = contents(top)
-    assert changed(before, after) & set(before) == {"p/admin/members", "p/admin/env", "p/a/copse.yaml"}
+    assert changed(before, after) & set(before) == {"p/admin/members", "p/admin/env"}
     assert "initial-cluster: a=https://h:2380,b=https://i:2380\ninitial-cluster-state: existing\n" in after["p/b/copse.yaml"]
 
     init(top, "p", "--renew")
@@ -184,9 +184,17 @@ def test_addition_names_the_new_endpoints(top):
 def test_a_single_member_is_told_that_it_gets_company(top):
     assert "alone" not in init(top, "p", "a=h").stdout
     before = contents(top)["p/a/copse.yaml"]
-    assert "no longer alone" in init(top, "p", "b=i", "c=j").stdout
+    assert "no longer alone" in init(top, "p", "--add", "b=i", "c=j").stdout
     assert contents(top)["p/a/copse.yaml"] == before.replace("state: new", "state: existing") != before
     assert "alone" not in init(top, "p", "d=k").stdout + init(top, "p", "--renew").stdout
+
+
+def test_without_the_option_the_first_member_can_still_create_the_cluster(top):
+    init(top, "p", "a=h")
+    edit = re.search(r"^  (sed .*)", init(top, "p", "b=i").stdout, re.M)[1]
+    assert "state: new" in contents(top)["p/a/copse.yaml"]
+    subprocess.run(edit, shell=True, cwd=top, check=True)
+    assert "state: existing" in contents(top)["p/a/copse.yaml"]
 
 
 def check_members(top, **hosts):
@@ -245,7 +253,7 @@ def test_a_wrong_change_of_members_changes_nothing(top):
             ("two --replace a", "The majority is lost"), ("one --replace a", "Restore a backup"), ("p --move a", "new address"),
             ("p --move a=h", "new address"), ("p --move a=i", "b uses ports"), ("p --move a=k --extra-hosts x", "give --renew"),
             ("p --rebuild d=k a", "no member of this name"), ("p --rebuild a d", "no member of this name"),
-            ("p --rebuild a b a", "a member a already"), ("p a=k", "add --move")]:
+            ("p --rebuild a b a", "a member a already"), ("p a=k", "add --move"), ("q --add a=h", "no cluster")]:
         done = init(top, *words.split(), status=1)
         assert text in done.stderr and not done.stdout and contents(top) == before, done
 
