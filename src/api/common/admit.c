@@ -143,15 +143,18 @@ static inline bool write_waits(const struct api_call *call, enum grant_need need
     return api_waits_to_catch_up(call, out);
 }
 
+/* Only a user waits, because such a cluster begins with no rights for guests. Nor does anybody wait
+ * once this member has caught up: to do so again would bring no accounts. */
 static void refuse_without_accounts(const struct api_call *call, struct api_result *out)
 {
     const char *needs_leader =
         "this member needs a leader to learn the accounts: are most of the members up?";
+    bool names_user = call->rq->authorization.len > 0 || call->rq->cert_user.ptr != NULL;
     if (!(api_condition(call) & (AILMENT_NO_LEADER | AILMENT_STARTING)))
         api_try_later(&out->reply, condition_reason(AILMENT_NO_ACCOUNTS));
-    else if (atomic_load(&call->api->caught_up_index) == API_NOT_CAUGHT_UP)
+    else if (names_user && atomic_load(&call->api->caught_up_index) == API_NOT_CAUGHT_UP)
         api_refuse_sick(call, needs_leader, out);
-    else /* to catch up once more would bring no accounts */
+    else
         api_try_later(&out->reply, needs_leader);
 }
 

@@ -68,6 +68,7 @@ TEST(other_clients_wait_for_the_refusal_that_ours_gets_at_once, .times = 3)
 {
     struct api_request rq = {.target = SPAN("/v2/keys/a"), .is_own_client = true};
     struct api_result out;
+    rq.authorization = SPAN("Basic YTpi");
     engine.leader = false;
     engine.own_status.report.troubles = _i == 0 ? TROUBLE_OTHER_HISTORY : 0;
     engine.loading = _i == 1;
