@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: none
+# suites: slow long
 """One sick member of three harms no client. A row makes a follower or the leader sick in one way (sick_site.py), while all clients run
 (sick_clients.py). A cell is what one client needs in one row. It is met unless it fails in every try, because the clients keep their
 default timeouts, which a stall of this machine can exceed."""
@@ -20,8 +20,13 @@ ROWS = {"%s_%s" % (role, way): (way, role) for way in WAYS for role in ("followe
 USUAL_ROWS = ["follower_disk_full", "follower_disk_long_full", "follower_disk_hung", "follower_cut_off", "follower_cannot_call",
               "follower_slow_link", "leader_disk_full", "leader_cut_off"]
 
+CANNOT_SERVE = ".*_(disk_long_full|disk_hung|excluded|cut_off|cannot_call|cannot_be_called|slow_link)"
 # The cells that are not met: patterns for the row and the cell, and the reason.
 NOT_MET = [
+    (CANNOT_SERVE, "(etcdctl|python-etcd) reads", "They read without a quorum, and never ask whether their member is well."),
+    (CANNOT_SERVE + "|.*_wal_gone", "python-etcd writes", "It leaves a member only if the connection fails, never after an error."),
+    (".*_(disk_hung|cannot_call|cannot_be_called|slow_link|frozen)", "(etcdctl|python-etcd) writes once",
+     "They repeat a write that has got no response, though the member may have forwarded it."),
 ]
 
 

@@ -54,7 +54,7 @@ class Clients:
 
     def __init__(self, site, way, responds):
         """Commands get a second address only if the sick member no longer RESPONDS."""
-        self.site, self.cells, self.loops = site, {}, []
+        self.site, self.cells, self.threads = site, {}, []
         self.fault_at, self.is_over = float("inf"), threading.Event()
         self.clock = time.monotonic()
         site.witness.insist("/clock", str(self.clock))
@@ -92,29 +92,33 @@ class Clients:
             self.clock = now
         time.sleep(1)
 
-    def repeat(self, step):
-        """STEP is repeated from just before the fault until the observation is over."""
+    def repeat(self, step, delay_s):
+        """Calls STEP from DELAY_S after the fault has begun until the observation is over. STEP returns the pause that follows it.
+        Returns the thread."""
         def run():
-            while not self.is_over.is_set():
-                step()
-            loop.stop()
-        loop = Loop(run)
-        self.loops.append(loop)
+            pause_s = delay_s
+            while not self.is_over.wait(pause_s):
+                pause_s = step()
+        self.threads.append(threading.Thread(target=run))
+        return self.threads[-1]
 
     def add_requests(self, cell, request):
+        """Returns the thread that makes them."""
         results = []
 
         def step():
             counts, failure = self.age_s() >= SETTLED_S, failure_of(request)
             if counts:
                 results.append(failure)
-            self.is_over.wait(1 if counts else 4)  # some clients choose their member by chance, so they need many requests
+            return 1 if counts else 4  # some clients choose their member by chance, so many requests must count
+        thread = self.repeat(step, 1)
 
         def check():
+            thread.join()
             failures = list(filter(None, results or [failure_of(request)]))
             assert not failures, "%d of %d: %s" % (len(failures), len(results) or 1, failures[0])
-        self.repeat(step)
         self.cells[cell] = check
+        return thread
 
     def add_reader_and_writer(self, name, get, post):
         """get(KEY) returns a value, and post(DIRECTORY, VALUE) appends one."""
@@ -131,11 +135,13 @@ class Clients:
             acknowledged.append(value)
 
         def check_once():
+            writer.join()
+            wanted = set(acknowledged)
             stored = collections.Counter(node["value"] for node in self.committed("/posts/" + name).get("nodes", []))
-            doubled, lost = sum(stored.values()) - len(stored), len(set(acknowledged) - set(stored))
+            doubled, lost = sum(stored.values()) - len(stored), len(wanted - set(stored))
             assert not doubled and not lost, "%d doubled, %d lost" % (doubled, lost)
         self.add_requests(name + " reads", read)
-        self.add_requests(name + " writes", write)
+        writer = self.add_requests(name + " writes", write)
         self.cells[name + " writes once"] = check_once
 
     def committed(self, key):
@@ -212,28 +218,25 @@ class Clients:
             dcs.touch_member({"role": "primary"})
 
         def step():
-            nonlocal delay_s
-            if not self.is_over.wait(delay_s):
-                began = time.monotonic()
-                if failure := failure_of(keep_leading):
-                    failures.append("after %.0f s: %s" % (max(self.age_s(), 0), failure))
-                delay_s = began + PATRONI["loop_wait"] - time.monotonic()
+            began = time.monotonic()
+            if failure := failure_of(keep_leading):
+                failures.append("after %.0f s: %s" % (max(self.age_s(), 0), failure))
+            return began + PATRONI["loop_wait"] - time.monotonic()
+        thread = self.repeat(step, delay_s)
 
         def check():
+            thread.join()
             assert not failures, failures[0]
             assert self.committed(dcs.leader_path).get("createdIndex") == created, "the key has expired"
-        self.repeat(step)
         self.cells[cell] = check
 
     def observe(self, fault):
         """Runs all clients during the FAULT. Returns for each cell why it has failed, or None."""
-        with contextlib.ExitStack() as stack:
-            with looping(self.loops):
-                try:
-                    stack.enter_context(fault)
-                    self.fault_at = time.monotonic()
-                    time.sleep(OBSERVED_S)
-                finally:
-                    self.is_over.set()
-            with ThreadPoolExecutor(len(self.cells)) as pool:
-                return dict(zip(self.cells, pool.map(failure_of, self.cells.values())))
+        self.site.callback(self.is_over.set)
+        for thread in self.threads:
+            thread.start()
+        with fault, ThreadPoolExecutor(len(self.cells)) as pool:
+            self.fault_at = time.monotonic()
+            time.sleep(OBSERVED_S)
+            self.is_over.set()
+            return dict(zip(self.cells, pool.map(failure_of, self.cells.values())))
