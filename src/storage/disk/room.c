@@ -27,7 +27,7 @@ static void log_change(const struct room *r, int trouble, uint64_t bytes)
     else if (trouble != 0)
         log_error("wal.no_room", LOG_S("dir", r->dir), LOG_S("reason", err_text(trouble)),
                   LOG_U("needs_bytes", bytes),
-                  LOG_S("effect", "writes are refused, reads still work"),
+                  LOG_S("effect", "writes may be refused, reads still work"),
                   LOG_S("do", disk_advice_for_log(trouble)));
     else
         log_info("wal.room_again", LOG_S("dir", r->dir));
