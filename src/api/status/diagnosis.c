@@ -62,7 +62,7 @@ static void add_name(struct buf *b, const struct survey_member *m)
 
 #define CERTIFICATE_REMEDY                                                                         \
     "A member's certificate must be valid now, name its host, allow serverAuth and clientAuth, "   \
-    "and be signed by an authority that the others trust. Search the logs of both members for "    \
+    "and be signed by a CA that the others trust. Search the logs of both members for "            \
     "tls.refused and peer.unreachable."
 
 static void explain_refusal(const struct survey *s, enum peer_refusal refusal, struct problem *p)

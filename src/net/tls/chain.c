@@ -29,7 +29,7 @@ static int check_revoked(const gnutls_x509_crt_t *chain, unsigned n, const char 
     for (unsigned i = 0; i < n && rc == 0; i++) {
         if (gnutls_x509_crt_check_revocation(chain[i], crl.lists, crl.n) != 0)
             rc = err_set(e, ERR_FOREIGN, "its certificate%s is revoked",
-                         i == 0 ? "" : "'s authority");
+                         i == 0 ? "" : "'s CA");
     }
     crl_fini(&crl);
     return rc;
