@@ -84,9 +84,9 @@ static bool add_only_value(const struct read_path *source, struct document *d, b
     else if (source->checks_documents && source->format == NULL &&
              fnmatch("*.env.*", basename(source->path), FNM_CASEFOLD) == 0 &&
              fnmatch("*.age", source->path, 0) != 0)
-        document_warn(
-            d, "the file becomes one value; give --format env --delete for a key for each line, "
-               "or --format raw if that is right");
+        document_warn(d, "the file becomes one value; give --format env for a key for each line, "
+                         "or --format raw if that is right. If it has been stored, and you want to "
+                         "replace that value with keys, give --format env --delete");
     return add_bytes(d, SPAN(""), bytes);
 }
 

@@ -88,7 +88,7 @@ def test_options_mend_the_command():
         ("echo 'a: [' >app.yaml", "copse push %s app.yaml /app", "copse get /app"),
         ("echo '[1]' >app.yaml", "copse push %s app.yaml /app.yaml", HAS_YAML),
         ("echo 'a/b: 1' >app.yaml", "copse push %s app.yaml /app.yaml", HAS_YAML),
-        ("echo A=1 >.env.prod", "copse push %s .env.prod /env", "copse get /env/A"),
+        ("echo A=1 >.env.prod; copse set /env/B 2", "copse push %s .env.prod /env", "copse get /env/A; copse get /env/B"),
         (REPO + "; copse set /d 1", "copse push %s d /d", "copse get /d/a"),
         ("mkdir d", "copse push %s d /d", "copse ls /d"),
         (":", "copse push --format raw %s - /k", "copse get /k"),
@@ -114,6 +114,8 @@ def test_parts_of_commands_lead_to_the_goal():
              r"(\w+): is .* move the directory away", "mv %s old", HAS_YAML),
             ("echo '{a: [], b: 1}' >app.yaml", "copse push app.yaml /app", r"(--format \w+) .* new key", "copse push %s app.yaml /app.yaml", HAS_YAML),
             ("seq -f 'k%g: 1' 4097 >app.yaml", "copse push app.yaml /app.yaml", r"(--format \w+)", "copse push %s app.yaml /app.yaml", HAS_YAML),
+            ("echo A=1 >.env.prod", "copse push .env.prod /env", "replace that value with keys, give (.*)", "copse push %s .env.prod /env",
+             "copse get /env/A"),
             ("copse set /k v", "copse pull /k -", "run: (.*) KEY", "%s /k >out", "grep v out"),
             (SPLIT, "copse pull --layer /no /app.yaml out", r"name it with (\S+)", "copse pull --layer /no %s /no /app.yaml out", "test -d out"),
         ):
