@@ -8,6 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+/* A server cuts a longer key to this length, and appends a star. */
+#define CUT_KEY_BYTES 128
+
 static void add_command(struct buf *out, const struct session *s, const char *purpose,
                         const char *words)
 {
@@ -21,16 +24,21 @@ static void add_key_permission(struct buf *out, const struct session *s, const c
 {
     struct span key = pattern;
     struct buf grant = {0};
+    bool may_be_cut = pattern.len > CUT_KEY_BYTES;
 
     buf_printf(out, "permission to %s ", verb);
     preview_text(out, pattern);
     buf_char(out, '.');
     if (key.ptr[key.len - 1] == '*')
         key.len--;
-    if (key.len < pattern.len && strcmp(s->command, "rm") == 0)
+    /* Without the slash, no grant of the directory would help. */
+    if (!may_be_cut && key.len < pattern.len && key.len > 0 && key.ptr[key.len - 1] != '/' &&
+        strcmp(s->command, "rm") == 0) {
         buf_lit(out, " A directory needs a slash at its end, as in `rm -r /DIR/`.");
+        return;
+    }
     /* A grant of / would open every key, and `user grant` takes no pattern. */
-    if (key.len <= 1 || span_contains(key, SPAN("*"))) {
+    if (may_be_cut || key.len <= 1 || span_contains(key, SPAN("*"))) {
         add_command(out, s, "see the user's roles", "get");
         return;
     }

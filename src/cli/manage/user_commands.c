@@ -4,6 +4,7 @@
 #include "cli/manage/account_commands.h"
 #include "cli/manage/own_role.h"
 #include "client/common/password.h"
+#include "client/program/shell.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -117,16 +118,21 @@ static int check_new(struct session *s, const char *kind, const char *name, stru
     }
     if (rc != 0)
         return rc;
+
+    struct buf word = {0};
+
+    shell_word(&word, span_of(name));
     if (strcmp(kind, "users") == 0)
         buf_printf(&f->text,
                    "User %s already exists. To give it more permissions, run: %s user grant --read "
                    "DIR --write DIR %s\nTo give it a new password, run: %s user passwd %s",
-                   name, s->program, name, s->program, name);
+                   name, s->program, buf_cstr(&word), s->program, buf_cstr(&word));
     else
         buf_printf(&f->text,
                    "Role %s already exists, and the user would get its permissions. If nobody "
                    "needs that role, first run: %s role remove %s",
-                   name, s->program, name);
+                   name, s->program, buf_cstr(&word));
+    buf_fini(&word);
     return ERR_USAGE;
 }
 

@@ -137,7 +137,23 @@ def test_the_advised_grant_works(m):
         as_root(m, *shlex.split(m.ctl("-u", "kim:pw", *words, status=4).stderr.split("run: copse -u root ")[1]))
         m.ctl("-u", "kim:pw", *words)
     assert "grant" not in m.ctl("-u", "kim:pw", "ls", "/", status=4).stderr
+    assert "grant" not in m.ctl("-u", "kim:pw", "get", "/" + "d" * 127 + "/key", status=4).stderr  # the server names only the directory
     assert "grant --read /env kim" in m.ctl("-u", "kim:pw", "run", "/env", "--", "true", status=4).stderr
+
+
+def test_a_missing_slash_is_told_from_a_missing_grant(m):
+    as_root(m, "user", "add", "lee:pw", "--write", "/own")
+    for key, advice, useless in ("/own", "slash", "grant"), ("/foreign/", "grant", "slash"):
+        said = m.ctl("-u", "lee:pw", "rm", "-r", key, status=4).stderr
+        assert advice in said and useless not in said, said
+
+
+def test_advice_quotes_the_name_of_an_account(m):
+    name = "it's $mine"
+    for kind in "role", "user":
+        as_root(m, kind, "add", name, input="pw")
+        said = as_root(m, "user", "add", name + ":pw", "--read", "/a", status=1).stderr
+        assert {shlex.split(command)[-1] for command in re.findall("run: (.*)", said)} == {name}, said
 
 
 def test_a_refusal_is_explained_on_a_terminal(m):
