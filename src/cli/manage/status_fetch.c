@@ -249,7 +249,7 @@ static void ask_advertised(const struct session *s, const struct response *best,
     for (size_t i = given; i < given + advertised->count; i++) {
         struct response *r = &responses[i];
 
-        if (!have_same_cluster_id(best, r) ||
+        if (r->status == NULL || !have_same_cluster_id(best, r) ||
             has_responded(node_text(r->status, "self"), responses, i)) {
             json_decref(r->status);
             r->status = NULL;

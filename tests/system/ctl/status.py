@@ -11,6 +11,7 @@ from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, copse, free_url
+from lib.mock import Mock
 from lib.plain_program import plain_program
 
 
@@ -116,6 +117,16 @@ def test_a_member_that_joins_is_no_split():
         wait_for(lambda: c.all[0].ctl("member", "add", new.name, new.peer, status=None).returncode == 0, "it is not added")
         new.launch(c.initial(), "--initial-cluster-state", "existing", "--listen-peer-urls", free_url())  # so it stays without data
         assert shows(c.all, r"\A(?!.*split).*has no leader, and does not know the present members") == 5
+
+
+def test_a_stranger_at_an_advertised_address_is_no_problem():
+    """A gateway has removed the cluster id, so the stranger's lack of one does not give it away."""
+    with Mock(lambda request: request.reply(404)) as stranger:
+        status = {"verdict": "2 of 2 members up", "healthy": True, "problems": [], "self": "1", "leader": "1",
+                  "members": [{"id": "1"}, {"id": "2", "clientURLs": [stranger.url]}]}
+        with Mock(lambda request: request.reply(200, json.dumps(status))) as gateway:
+            code, text = copse("--endpoints", gateway.url, "status")
+            assert code == 0, text
 
 
 def test_other_servers_and_wrong_words():
