@@ -23,7 +23,8 @@ static const struct {
     {V2_DIR_NOT_EMPTY, "rm rmdir",
      "`copse rm -r` removes a directory with all its keys, also those that begin with _."},
     {V2_INVALID_FORM, "set mk update",
-     "A value must be smaller than 10 MiB. Compress it, or split it into several keys."},
+     "A value must be smaller than 10 MiB, and each of % & + ; counts as three bytes. "
+     "Compress it, or split it into several keys."},
     {V2_EVENT_INDEX_CLEARED, "watch exec-watch",
      "Read the keys again, and give --after-index the index at the end of this error."},
 };

@@ -149,6 +149,7 @@ def test_input_has_a_limit(m):
     assert m.ctl("set", "/large", input=largest).stdout == largest + "\n"
     refusal = m.ctl("set", "/large", input=largest + "x", status=4).stderr
     assert "Error:  210: " in refusal and "10 MiB" in refusal, refusal
+    assert "three bytes" in m.ctl("set", "/large", input="&" * (4 << 20), status=4).stderr
     m.ctl("rm", "/large")
     m.ctl("user", "add", "--generate", "ann")
     m.ctl("-u", "ann", "ls", input="x" * 4096 + "\n")
