@@ -101,7 +101,8 @@ static enum exit_status make_plan(struct session *s, struct import_plan *p, uint
     return status;
 }
 
-/* POST names a key after the server's index, so a name above `index` gets in the way of new ones. */
+/* POST names a key after the server's index, so a name above `index` gets in the way of new ones.
+ */
 static void warn_of_queue(const struct tree_input *in, uint64_t index)
 {
     for (size_t i = 0; i < in->count; i++) {
@@ -146,9 +147,10 @@ static enum exit_status send(struct session *s, struct import_plan *p, uint64_t 
     if (rc == 0 && !session_is_etcdctl(s))
         warn_of_queue(in, index + n.written + n.refreshed + n.deleted);
     if (rc == 0 && n.refused_ttls > 0) {
-        buf_lit(&f.text, "the server refuses to change the TTL of the directories named above, as "
-                         "etcd 3.5 does; all else was imported. A directory gets its TTL if you "
-                         "delete it and import again");
+        buf_lit(&f.text,
+                "the server refuses to change the TTL of the directories named above, as "
+                "etcd 3.5 does; all else was imported. A directory gets its TTL if you "
+                "delete it and import again, but it then loses the keys that the input lacks");
         rc = -ENOTSUP;
     }
 
