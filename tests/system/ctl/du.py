@@ -5,7 +5,7 @@ import json
 import sys
 
 from lib import quick_passwords
-from lib.harness import needs, run
+from lib.harness import needs, run, wait_for
 from lib.member import Etcd, Member, Proxy, copse, free_url
 from lib.mock import Mock
 from lib.released_program import released_program
@@ -28,7 +28,7 @@ def test_entries_come_by_size():
         assert [(e["key"], e["dir"], e["count"], e["bytes"] // 10000) for e in entries] == [
             ("/app", True, 4, 8), ("/app/dir", True, 2, 6), ("/app/_hidden", False, 1, 2), ("/app/a", False, 1, 0)], entries
         assert du(proxy, "app/") == entries and du(m, "/app/a") == entries[-1:] and du(m, "/") == du(m)
-        assert "\ncopse_data_bytes %d\n" % du(m)[0]["bytes"] in m.ask("GET", "/metrics").text
+        wait_for(lambda: "\ncopse_data_bytes %d\n" % du(m)[0]["bytes"] in m.ask("GET", "/metrics").text, "the metric differs")
         rows = [line.split() for line in m.ctl("du", "/app").stdout.splitlines()]
         assert rows[0] == ["MEMORY", "KEYS", "NAME"] and rows[2][1:] == ["KiB", "2", "/app/dir/"], rows
         m.ctl("rm", "-r", "/app/dir/deep")

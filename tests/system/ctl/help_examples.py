@@ -166,10 +166,12 @@ def case_of(command):
 
 
 def test_every_command_has_a_scene():
+    commands = {"serve"}
     for name in re.findall(r"^  (?!copse )([a-z-]+)", copse("help")[1], re.M):
         subcommands = re.findall(r"^   ([a-z]+)", copse("help", name)[1].partition("\nCOMMANDS:\n")[2], re.M)
-        for command in [name + " " + sub for sub in subcommands] or [name]:
-            assert len(SCENES.get(command, ())) > 1, command + " needs an example, and a row in SCENES"
+        commands.update([name + " " + sub for sub in subcommands] or [name])
+    unmatched = commands ^ {command for command, scene in SCENES.items() if len(scene) > 1}
+    assert not unmatched, "each needs a line in the help, an example, and a row in SCENES: %s" % sorted(unmatched)
 
 
 def test_deprecated_options_come_last():
