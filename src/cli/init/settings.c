@@ -22,7 +22,8 @@ void settings_path(struct buf *out, const char *dir, const char *subfolder, cons
 }
 
 /* Gives each line that begins with `key` this value, or appends such a line. In YAML, where a key
- * ends in a colon, the old value includes the indented lines after it. Frees `value`. */
+ * ends in a colon, the old value includes the indented lines and list items after it. Frees
+ * `value`. */
 static void set_line(struct buf *text, const char *key, struct buf *value)
 {
     struct buf before = *text;
@@ -37,9 +38,9 @@ static void set_line(struct buf *text, const char *key, struct buf *value)
             buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
             is_set = true;
             in_old_value = is_yaml;
-        } else if (line.len == 0) {
-            buf_char(text, '\n');
-        } else if (!in_old_value || line.ptr[0] != ' ') {
+        } else if (line.len == 0 || line.ptr[0] == '#') {
+            buf_printf(text, "%.*s\n", (int)line.len, line.ptr);
+        } else if (!in_old_value || (line.ptr[0] != ' ' && line.ptr[0] != '-')) {
             buf_printf(text, "%.*s\n", (int)line.len, line.ptr);
             in_old_value = false;
         }

@@ -242,6 +242,14 @@ def test_changes_of_members_keep_the_directory_right(top):
     assert os.listdir(top + "/p/a") == ["a.copse"]
 
 
+def test_a_list_in_the_settings_is_replaced_whole(top):
+    init(top, "p", "a=h")
+    yaml = pathlib.Path(top, "p/a/copse.yaml")
+    yaml.write_text(yaml.read_text("ascii").replace(" https://h:2379", "\n- https://h:2379\n# mine\n- https://h:4001"), "ascii")
+    init(top, "p", "--move", "a=i")
+    assert "\nadvertise-client-urls: https://i:2379\n# mine\nlisten-peer-urls:" in yaml.read_text("ascii")
+
+
 def test_a_wrong_change_of_members_changes_nothing(top):
     for words in "p a=h b=i c=j", "two a=h b=i", "one a=h":
         init(top, *words.split())
