@@ -85,9 +85,13 @@ static char *name_of(const char *subfolder, const char *name)
     return b.ptr;
 }
 
-bool folder_has(const struct folder *f, const char *subfolder)
+bool folder_has(const struct folder *f, const char *subfolder, const char *name)
 {
-    return faccessat(f->fd, subfolder, F_OK, 0) == 0;
+    char *whole = name_of(subfolder, name);
+    bool is_missing = faccessat(f->fd, whole, F_OK, 0) != 0 && errno == ENOENT;
+
+    mem_free(whole);
+    return !is_missing;
 }
 
 int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
@@ -121,7 +125,7 @@ static int write_one(int dir, const struct planned_file *file, struct err *e)
     if (file->kind == FILE_REMOVED)
         return durable_file_remove(dir, file->name, e);
     if (file->kind == FOLDER_REMOVED) {
-        if ((unlinkat(dir, file->name, AT_REMOVEDIR) != 0 && errno != ENOTEMPTY) || fsync(dir) != 0)
+        if (unlinkat(dir, file->name, AT_REMOVEDIR) == 0 && fsync(dir) != 0)
             return err_sys(e, errno, "remove %s", file->name);
         return 0;
     }

@@ -13,7 +13,7 @@ enum file_kind {
     FOLDER_PUBLIC,
     FOLDER_SECRET,
     FILE_REMOVED,   /* removals are planned last, because they cannot be undone */
-    FOLDER_REMOVED, /* it stays if it is not empty: a member that runs there has its data in it */
+    FOLDER_REMOVED, /* if possible: it may be a link, a mount point, or hold a member's data */
 };
 
 struct folder {
@@ -28,7 +28,8 @@ struct folder {
 int folder_open(struct folder *f, const char *path, struct err *e) CP_MUST_CHECK;
 /* Removes the directory if it was created and is still empty. */
 void folder_close(struct folder *f);
-bool folder_has(const struct folder *f, const char *subfolder);
+/* With the name "", asks for the subfolder itself. What cannot be examined counts as present. */
+bool folder_has(const struct folder *f, const char *subfolder, const char *name);
 /* Reads the text of SUBFOLDER/NAME. `subfolder` may be ".". */
 int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
                 struct err *e) CP_MUST_CHECK;

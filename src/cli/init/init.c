@@ -31,18 +31,19 @@ struct init {
     struct buf steps;
 };
 
-/* Whether an earlier run has written this member's directory. */
-static bool has_files(const struct init *in, const struct planned_member *m)
+/* Whether this file of the member is left from an earlier run. The name "" means its directory. */
+static bool has_file(const struct init *in, const struct planned_member *m, const char *name)
 {
     return member_list_find(&in->change.before, span_of(m->name)) != NULL &&
-           folder_has(&in->folder, m->name);
+           folder_has(&in->folder, m->name, name);
 }
 
 /* Without --days, a certificate lasts as long as the one that it replaces. That of a new member
  * lasts as long as the first member's. */
 static unsigned days_for(const struct init *in, const struct planned_member *m)
 {
-    const struct planned_member *like = has_files(in, m) ? m : &in->change.before.members[0];
+    const struct planned_member *like =
+        has_file(in, m, "cert.pem") ? m : &in->change.before.members[0];
     struct buf certificate = {0};
     struct err ignored;
     unsigned days = in->days;
@@ -99,18 +100,20 @@ static int plan_trusted(struct init *in, const char *member, enum file_kind kind
     return rc == -ENOENT ? 0 : rc;
 }
 
-/* A member keeps its key, so each file is good by itself, and they can be copied in any order. */
-static int certify_member(struct init *in, const struct planned_member *m, enum file_kind kind,
-                          struct err *e)
+/* A member keeps its key, so each file is good by itself, and they can be copied in any order.
+ * A missing key is made anew, except in a renewal, whose steps do not copy the key to the host. */
+static int certify_member(struct init *in, const struct planned_member *m, struct err *e)
 {
     struct folder *f = &in->folder;
     struct buf key = {0};
-    int rc = kind == FILE_REPLACED ? folder_read(f, m->name, "key.pem", &key, e)
-                                   : certificates_make_key(&key, e);
+    enum file_kind kind = has_file(in, m, "") ? FILE_REPLACED : FILE_PUBLIC;
+    bool keeps_key = in->change.kind == CHANGE_RENEW || has_file(in, m, "key.pem");
+    int rc =
+        keeps_key ? folder_read(f, m->name, "key.pem", &key, e) : certificates_make_key(&key, e);
 
     if (rc == -ENOENT)
         err_add(e, ". Copy it back from the member. If that is gone, run init with --remove");
-    if (kind != FILE_REPLACED)
+    if (!keeps_key)
         buf_span(folder_plan(f, m->name, "key.pem", FILE_SECRET), buf_as_span(&key));
     if (rc == 0)
         rc = plan_trusted(in, m->name, kind, e);
@@ -145,20 +148,23 @@ static int hash_saved_password(struct init *in, struct err *e)
     return rc;
 }
 
-/* Creates or updates the directory of this member of the new list. */
+/* Creates or updates the directory of this member of the new list. The user may have moved some of
+ * its files to a host that is now lost. */
 static int plan_member(struct init *in, size_t number, struct err *e)
 {
     const struct planned_change *c = &in->change;
     const struct planned_member *m = &c->after.members[number];
     struct folder *f = &in->folder;
-    bool is_new = !has_files(in, m);
+    bool lacks_yaml = !has_file(in, m, "copse.yaml");
     struct buf *yaml;
 
-    if (is_new) {
+    if (!has_file(in, m, ""))
+        folder_plan(f, m->name, "", FOLDER_PUBLIC);
+    if (!has_file(in, m, "service.env"))
+        buf_lit(folder_plan(f, m->name, "service.env", FILE_PUBLIC), SETTINGS_SERVICE);
+    if (lacks_yaml) {
         if (in->root_hash[0] == '\0' && hash_saved_password(in, e) != 0)
             return e->code;
-        folder_plan(f, m->name, "", FOLDER_PUBLIC);
-        buf_lit(folder_plan(f, m->name, "service.env", FILE_PUBLIC), SETTINGS_SERVICE);
         yaml = folder_plan(f, m->name, "copse.yaml", FILE_SECRET);
         settings_member(yaml, m, in->root_hash);
     } else {
@@ -166,11 +172,11 @@ static int plan_member(struct init *in, size_t number, struct err *e)
         if (folder_read(f, m->name, "copse.yaml", yaml, e) != 0)
             return e->code;
     }
-    if (is_new || change_is_new_address(c, m))
+    if (lacks_yaml || change_is_new_address(c, m))
         settings_set_urls(yaml, m);
     settings_set_cluster(yaml, &c->after, number >= c->first_joining ? number + 1 : c->after.n,
                          c->before.n > 0);
-    return certify_member(in, m, is_new ? FILE_PUBLIC : FILE_REPLACED, e);
+    return certify_member(in, m, e);
 }
 
 /* With the settings of a single server, the first member would start a second cluster if it lost
@@ -217,11 +223,13 @@ static void plan_removals(struct init *in)
 
     for (const struct planned_member *m = c->before.members; m < c->before.members + c->before.n;
          m++) {
-        if (member_list_find(&c->after, span_of(m->name)) != NULL || !has_files(in, m))
+        if (member_list_find(&c->after, span_of(m->name)) != NULL || !has_file(in, m, ""))
             continue;
         for (size_t i = 0; i < CP_COUNT(files); i++)
             folder_plan(&in->folder, m->name, files[i], FILE_REMOVED);
         folder_plan(&in->folder, m->name, "", FOLDER_REMOVED);
+        buf_printf(&in->steps, "Deleted the key, certificates and settings of %s from %s.\n",
+                   m->name, in->folder.path);
     }
 }
 
@@ -280,7 +288,7 @@ static int plan_renewal(struct init *in, struct err *e)
     if (strcmp(c->before.extra.text, c->after.extra.text) != 0)
         member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &c->after);
     for (size_t i = 0; i < c->after.n && rc == 0; i++)
-        rc = certify_member(in, &c->after.members[i], FILE_REPLACED, e);
+        rc = certify_member(in, &c->after.members[i], e);
     steps_write(&in->steps, c, in->folder.path);
     buf_printf(&in->steps, "%s lasts %" PRId64 " more days.\n",
                a->is_foreign ? "The CA in ca.pem is your own, so init does not renew it. It"

@@ -250,6 +250,26 @@ def test_a_list_in_the_settings_is_replaced_whole(top):
     assert "\nadvertise-client-urls: https://i:2379\n# mine\nlisten-peer-urls:" in yaml.read_text("ascii")
 
 
+def test_files_that_were_lost_with_their_host_are_written_again(top):
+    needs("openssl")
+    init(top, "p", "a=h", "b=i", "c=j")
+    files = set(contents(top))
+    for lost in "key.pem", "copse.yaml", "*":
+        for path in pathlib.Path(top, "p/c").glob(lost):
+            path.unlink()
+        init(top, "p", "--replace", "c")
+        check_members(top, a="h", b="i", c="j")
+        assert set(contents(top)) == files and cluster_of(top, "c") == "abc"
+        assert openssl(top, "pkey -pubout -in p/c/key.pem") == openssl(top, "x509 -noout -pubkey -in p/c/cert.pem")
+
+
+def test_removals_are_named_and_leave_a_link(top):
+    init(top, "p", "a=h", "b=i", "c=j")
+    os.rename(top + "/p/b", top + "/elsewhere")
+    os.symlink("../elsewhere", top + "/p/b")
+    assert re.findall(r"^Deleted .* of (\w) from p", init(top, "p", "--rebuild", "a").stdout, re.M) == ["b", "c"]
+
+
 def test_a_wrong_change_of_members_changes_nothing(top):
     for words in "p a=h b=i c=j", "two a=h b=i", "one a=h":
         init(top, *words.split())
