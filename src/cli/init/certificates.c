@@ -287,7 +287,7 @@ static int describe_member(struct identity *id, const struct planned_member *m)
 }
 
 int certificates_sign(const struct authority *a, const struct planned_member *m,
-                      const struct extra_hosts *of_all, const struct buf *key, unsigned days,
+                      const char *more_hosts, const struct buf *key, unsigned days,
                       struct buf *certificate, struct err *e)
 {
     struct identity issuer = {0}, id = {0};
@@ -295,7 +295,7 @@ int certificates_sign(const struct authority *a, const struct planned_member *m,
 
     rc = rc < 0 ? rc : identity_open(&id, key, NULL);
     rc = rc < 0 ? rc : describe_member(&id, m);
-    rc = rc < 0 ? rc : add_hosts(id.certificate, of_all->text);
+    rc = rc < 0 ? rc : add_hosts(id.certificate, more_hosts);
     rc = rc < 0 ? rc : issue(&id, &issuer, days, certificate);
     identity_close(&id);
     identity_close(&issuer);

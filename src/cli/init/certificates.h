@@ -28,7 +28,8 @@ int certificates_keep_others(const struct authority *a, const struct buf *truste
                              struct err *e) CP_MUST_CHECK;
 /* Returns the days for which it was made, or 0 if it cannot be read. */
 unsigned certificates_days(const struct buf *certificate);
-/* The member shows it as a server, and when it calls other members. */
+/* The member shows it as a server, and when it calls other members. It is valid for the member's
+ * hosts, and for the comma-separated `more_hosts`. */
 int certificates_sign(const struct authority *a, const struct planned_member *m,
-                      const struct extra_hosts *of_all, const struct buf *key, unsigned days,
+                      const char *more_hosts, const struct buf *key, unsigned days,
                       struct buf *certificate, struct err *e) CP_MUST_CHECK;

@@ -100,12 +100,22 @@ static int plan_trusted(struct init *in, const char *member, enum file_kind kind
     return rc == -ENOENT ? 0 : rc;
 }
 
+/* A member that runs in its directory loads the new certificate at once, but must be reachable at
+ * its old address until the cluster knows of the move. Returns a string for mem_free. */
+static char *more_hosts_of(const struct planned_change *c, const struct planned_member *m)
+{
+    if (c->kind == CHANGE_MOVE && strcmp(c->subject->host, m->host) != 0)
+        return mem_printf("%s,%s", c->subject->host, c->after.extra.text);
+    return mem_strdup(c->after.extra.text);
+}
+
 /* A member keeps its key, so each file is good by itself, and they can be copied in any order.
  * A missing key is made anew, except in a renewal, whose steps do not copy the key to the host. */
 static int certify_member(struct init *in, const struct planned_member *m, struct err *e)
 {
     struct folder *f = &in->folder;
     struct buf key = {0};
+    char *more_hosts = more_hosts_of(&in->change, m);
     enum file_kind kind = has_file(in, m, "") ? FILE_REPLACED : FILE_PUBLIC;
     bool keeps_key = in->change.kind == CHANGE_RENEW || has_file(in, m, "key.pem");
     int rc =
@@ -118,8 +128,9 @@ static int certify_member(struct init *in, const struct planned_member *m, struc
     if (rc == 0)
         rc = plan_trusted(in, m->name, kind, e);
     if (rc == 0)
-        rc = certificates_sign(&in->authority, m, &in->change.after.extra, &key, days_for(in, m),
+        rc = certificates_sign(&in->authority, m, more_hosts, &key, days_for(in, m),
                                folder_plan(f, m->name, "cert.pem", kind), e);
+    mem_free(more_hosts);
     buf_fini(&key);
     return rc;
 }

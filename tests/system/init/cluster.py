@@ -161,6 +161,16 @@ def test_certificates_are_accepted_and_renewed():
             assert done.returncode == 0, done
 
 
+def test_a_member_that_runs_in_its_directory_can_be_told_of_its_move():
+    with Prod() as p:
+        m, = p.init("m1")
+        m.start().insist("/a", "1")
+        _, printed = copse("init", p.path(), "--move", m.word.replace("127.0.0.1", "127.0.0.2"))
+        m.logs("tls.reloaded")
+        done = p.shell(re.search(r"copse .* member update .*", printed).group())
+        assert done.returncode == 0, done
+
+
 def test_a_client_is_no_member():
     if not shutil.which("openssl"):
         raise Skipped("no openssl")

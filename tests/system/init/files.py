@@ -227,7 +227,9 @@ def test_changes_of_members_keep_the_directory_right(top):
 
     init(top, "p", "--move", "a=k")
     check_members(top, b="i", c="j", a="k")
-    assert hosts_of(top, "a") == ["k", "extra", "lb"] and days_of(top, "a") == 825
+    assert hosts_of(top, "a") == ["k", "extra", "h", "lb"] and days_of(top, "a") == 825
+    init(top, "p", "--renew")
+    assert hosts_of(top, "a") == ["k", "extra", "lb"]
     assert yaml.read_text("ascii").endswith("\ncors:\n  mine\n") and yaml.stat().st_mode & 0o777 == 0o600
 
     shutil.rmtree(top + "/p/a")
