@@ -63,16 +63,36 @@ static int change_one(struct planned_change *c, const char *word, struct err *e)
     return 0;
 }
 
+/* A member is named only to change its extra hosts. The comma is required, so that an attempt to
+ * renew a single member does not delete them. */
+static int change_extra_hosts(struct planned_change *c, const char *word, struct err *e)
+{
+    const struct planned_member *old = find_old(c, word);
+    struct planned_member given = {0};
+
+    if (strchr(word, ',') == NULL)
+        return err_set(e, ERR_USAGE, "--renew is for all members; give only the directory");
+    if (old == NULL)
+        return refuse_unknown(word, e);
+    if (planned_member_read(&given, span_of(word), e) != 0)
+        return err_wrap(e, "%.100s", word);
+    if (!planned_member_same_address(old, &given))
+        return err_set(e, ERR_USAGE, "%s is at %s, with ports %u and %u. Only --move changes that",
+                       old->name, old->host, old->ports[CLIENT_PORT], old->ports[PEER_PORT]);
+    c->after.members[old - c->before.members] = given;
+    return 0;
+}
+
 int change_read(struct planned_change *c, const char *const *words, size_t n, struct err *e)
 {
     int rc = 0;
 
-    if (c->kind == CHANGE_RENEW && n > 0)
-        return err_set(e, ERR_USAGE, "--renew is for all members; give only the directory");
     if (c->kind == CHANGE_ADD || c->kind == CHANGE_RENEW) {
         c->after = c->before;
         for (size_t i = 0; i < n && rc == 0; i++)
-            rc = member_list_add(&c->after, span_of(words[i]), c->before.n, e);
+            rc = c->kind == CHANGE_RENEW
+                     ? change_extra_hosts(c, words[i], e)
+                     : member_list_add(&c->after, span_of(words[i]), c->before.n, e);
         c->first_joining = c->before.n > 0 ? c->before.n : c->after.n;
         return rc;
     }

@@ -290,13 +290,13 @@ static int plan_cluster(struct init *in, struct err *e)
     return rc;
 }
 
-static int plan_renewal(struct init *in, struct err *e)
+static int plan_renewal(struct init *in, bool sets_hosts, struct err *e)
 {
     const struct planned_change *c = &in->change;
     const struct authority *a = &in->authority;
     int rc = a->is_foreign ? 0 : certify_authority(in, FILE_REPLACED, e);
 
-    if (strcmp(c->before.extra.text, c->after.extra.text) != 0)
+    if (sets_hosts)
         member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &c->after);
     for (size_t i = 0; i < c->after.n && rc == 0; i++)
         rc = certify_member(in, &c->after.members[i], e);
@@ -392,7 +392,7 @@ static int plan(struct init *in, const struct opts *o, struct err *e)
     if (c->before.n == 0)
         return plan_cluster(in, e);
     if (c->kind == CHANGE_RENEW)
-        return plan_renewal(in, e);
+        return plan_renewal(in, o->args_count > 1 || opts_get(o, "extra-hosts")->set, e);
     if (c->kind == CHANGE_ADD && c->after.n == c->before.n)
         return err_set(e, ERR_USAGE,
                        "%s has these members already. Name a new one, or give --replace for one "

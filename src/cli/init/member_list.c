@@ -130,7 +130,7 @@ static bool is_ipv6(struct span text)
     return colons > MEMBER_PORTS || memmem(text.ptr, text.len, "::", 2) != NULL;
 }
 
-static int read_member(struct planned_member *m, struct span word, struct err *e)
+int planned_member_read(struct planned_member *m, struct span word, struct err *e)
 {
     struct span extra = word;
     struct span name = span_cut(&extra, '=');
@@ -190,9 +190,9 @@ int member_list_append(struct member_list *list, const struct planned_member *m,
         if (i < known && same_name && planned_member_same_address(other, m)) {
             if (m->extra.text[0] == '\0' || strcmp(m->extra.text, other->extra.text) == 0)
                 return 0;
-            return err_set(e, ERR_USAGE,
-                           "to change the hosts of a member, edit its line in admin/members, and "
-                           "run init with --renew");
+            return err_set(
+                e, ERR_USAGE,
+                "to change the extra hosts of a member, name only that member, and give --renew");
         }
         if (same_name)
             return err_set(e, ERR_USAGE, "there is a member %s already, at %s%s", m->name,
@@ -213,7 +213,7 @@ int member_list_add(struct member_list *list, struct span word, size_t known, st
 {
     struct planned_member m = {0};
 
-    if (read_member(&m, word, e) != 0 || member_list_append(list, &m, known, e) != 0)
+    if (planned_member_read(&m, word, e) != 0 || member_list_append(list, &m, known, e) != 0)
         return err_wrap(e, "%.*s", (int)num_min(word.len, 100), word.ptr);
     return 0;
 }

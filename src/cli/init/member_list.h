@@ -35,6 +35,8 @@ struct member_list {
 
 /* Reads a comma-separated list, which may be empty. Returns ERR_USAGE with the reason. */
 int extra_hosts_read(struct extra_hosts *out, struct span text, struct err *e) CP_MUST_CHECK;
+/* `m` must be zeroed. Returns ERR_USAGE with the reason. */
+int planned_member_read(struct planned_member *m, struct span word, struct err *e) CP_MUST_CHECK;
 
 /* Adds the member that `word` describes. One of the first `known` members may be repeated, which
  * adds nothing. Returns ERR_USAGE with the reason. */

@@ -141,12 +141,16 @@ def test_hosts_and_days_are_kept(top):
         assert hosts_of(top, "b") == ["FD00:0:0:0:0:0:0:2", "i", "lb", "10.0.0.9"]
         assert [days_of(top, "a"), days_of(top, "b"), round(days_of(top, "c"))] == [825, 825, 31]  # they begin a day ago
         init(top, "p", "--renew")
-    assert "edit its line" in init(top, "p", "c=j,k", status=1).stderr
+    assert "give --renew" in init(top, "p", "c=j,k", status=1).stderr
     assert "give --renew" in init(top, "p", "d=k", "--extra-hosts", "other", status=1).stderr
     for given, hosts in ("other", ["j", "other"]), ("", ["j"]):
         init(top, "p", "--renew", "--extra-hosts", given)
         init(top, "p", "--renew")
         assert hosts_of(top, "c") == hosts
+    for word, hosts in ("c=j,k,l", ["j", "k", "l"]), ("c=j,", ["j"]):
+        for words in [word], []:
+            init(top, "p", "--renew", *words)
+            assert hosts_of(top, "c") == hosts and hosts_of(top, "b")[1:] == ["i"]
 
 
 def test_other_authorities_are_kept(top):
@@ -283,7 +287,8 @@ def test_a_wrong_change_of_members_changes_nothing(top):
             ("two --replace a", "The majority is lost"), ("one --replace a", "Restore a backup"), ("p --move a", "new address"),
             ("p --move a=h", "new address"), ("p --move a=i", "b uses ports"), ("p --move a=k --extra-hosts x", "give --renew"),
             ("p --rebuild d=k a", "no member of this name"), ("p --rebuild a d", "no member of this name"),
-            ("p --rebuild a b a", "a member a already"), ("p a=k", "add --move"), ("q --add a=h", "no cluster")]:
+            ("p --rebuild a b a", "a member a already"), ("p a=k", "add --move"), ("q --add a=h", "no cluster"),
+            ("p --renew d=k,x", "no member of this name"), ("p --renew a=h:1,x", "Only --move"), ("p --renew a=h,x b=i,-", "neither")]:
         done = init(top, *words.split(), status=1)
         assert text in done.stderr and not done.stdout and contents(top) == before, done
 
