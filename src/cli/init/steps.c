@@ -254,7 +254,10 @@ static void continue_alone(const struct steps *s)
     buf_lit(s->out, " status\n");
     if (change_is_new_address(s->change, m))
         update_peer_url(s, m, m);
-    buf_printf(s->out, "\nGo on only if status shows %s as the only member.\n", m->name);
+    buf_printf(s->out,
+               "\nGo on only if status shows %s as the only member.\nIf you use Patroni, follow "
+               "\"Restart Patroni\" in repair.md now, because the Raft term may be lower.\n",
+               m->name);
     clear_joining_hosts(s);
 }
 

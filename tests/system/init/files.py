@@ -276,6 +276,11 @@ def test_removals_are_named_and_leave_a_link(top):
     assert re.findall(r"^Deleted .* of (\w) from p", init(top, "p", "--rebuild", "a").stdout, re.M) == ["b", "c"]
 
 
+def test_a_rebuild_reminds_of_patroni(top):
+    init(top, "p", "a=h", "b=i", "c=j")
+    assert '"Restart Patroni" in repair.md' in init(top, "p", "--rebuild", "a", "b", "c").stdout
+
+
 def test_a_wrong_change_of_members_changes_nothing(top):
     for words in "p a=h b=i c=j", "two a=h b=i", "one a=h":
         init(top, *words.split())

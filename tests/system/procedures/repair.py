@@ -79,12 +79,13 @@ def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
                conditions={"if `m1` has a new address": have_moved, "if the addresses differ from before": have_moved})
     steps.type(3, 4, 5)
     steps.follow(6, update_endpoints)
-    steps.follow(7, set_data_aside)
+    steps.skip(7)  # the part `move` has Patroni
+    steps.follow(8, set_data_aside)
     site.members = [chosen]
-    steps.skip(8)  # there may be no others
+    steps.skip(9)  # there may be no others
     for member in others:
         site.members.append(member)
-        steps.follow(8, join, member, have_moved)
+        steps.follow(9, join, member, have_moved)
 
 
 @procedure("majority-lost", when=lambda site: len(site.members) >= 2)
