@@ -19,11 +19,15 @@ wait
 """
 
 
-def test_the_page_works_as_typed(lan):
+def type_page(directory, env):
     steps = page.steps_of(pathlib.Path(os.environ["TOP_SRCDIR"], "doc/one-file.md").read_text(encoding="utf-8"))
-    outputs, ended = page.outputs_of(steps, lan.top, lan.environment(), page.SamePorts(), 3 * PATIENCE_S)
+    outputs, ended = page.outputs_of(steps, directory, env, page.SamePorts(), 3 * PATIENCE_S)
     wrong = [(step.command, output) for step, output in page.wrong_steps(steps, outputs)]
     assert ended and not wrong, wrong
+
+
+def test_the_page_works_as_typed(lan):
+    type_page(lan.top, lan.environment())
     loads = "workers = 4\nworkers = 8\nworkers = 4\n"
     assert all(lan.machines[host].log("app").startswith(loads) for host in MACHINES)
     wait_for(lambda: lan.machines["web3"].log("app") == loads + "workers = 4\n", "the restored file is not loaded")

@@ -6,6 +6,8 @@ import time
 from lib.harness import wait_for
 
 MEMBERS = "m1", "m2", "m3"
+INSTALL = """tar -x -f /mnt/copse.tar.gz -C /usr/local --strip-components=1
+systemd-sysusers && systemd-tmpfiles --create copse.conf && systemctl daemon-reload"""
 
 
 def attempt(command):

@@ -19,7 +19,7 @@ from lib.loop import Loop, looping
 from system.week.etcd_hosts import (AFTER_WRITES, BY_FILE, BY_SCRIPT, BY_VARIABLES, CHECK_SETTINGS, COMPLAINT, COMPUTER, COPY_SETTINGS,
                                     GO_BACK, MOVE, PLAIN, RESTORE, SEVERAL, START, TLS, WITH_PATRONI, WITH_TLS, Operator, as_variables,
                                     url_settings)
-from system.week.systemd_machines import MEMBERS, all_members_are_up, attempt, eventually, on, reboot, run_steps, sh, ssh, write
+from system.week.systemd_machines import INSTALL, MEMBERS, all_members_are_up, attempt, eventually, on, reboot, run_steps, sh, ssh, write
 
 ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate(MEMBERS, 1)}
 DATABASES = {"m1": "Wants", "m2": "Requires"}
@@ -45,8 +45,6 @@ peer-transport-security:
   key-file: {KEY_FILE}
   trusted-ca-file: {PEER_TRUSTED_CA_FILE}
 """
-INSTALL = """tar -x -f /mnt/copse.tar.gz -C /usr/local --strip-components=1
-systemd-sysusers && systemd-tmpfiles --create copse.conf && systemctl daemon-reload"""
 PATRONICTL = "patronictl -c /etc/patroni/config.yml "
 PATRONI = """scope: shop
 name: {name}
