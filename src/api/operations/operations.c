@@ -6,9 +6,7 @@
 
 static void version_handle(const struct api_call *call, struct api_result *out)
 {
-    api_fixed(
-        &out->reply, 200, API_TYPE_JSON,
-        SPAN("{\"etcdserver\":\"" COMPAT_SERVER "\",\"etcdcluster\":\"" COMPAT_CLUSTER "\"}"));
+    api_fixed(&out->reply, 200, API_TYPE_JSON, SPAN(COMPAT_VERSION_JSON));
     (void)api_tell_if_sick(call, &out->reply); /* this is what a proxy asks for */
 }
 

@@ -4,3 +4,7 @@
 
 #define COMPAT_SERVER  "3.4.23"
 #define COMPAT_CLUSTER "3.4.0"
+
+/* The body of /version, on the ports for clients and for peers. */
+#define COMPAT_VERSION_JSON                                                                        \
+    "{\"etcdserver\":\"" COMPAT_SERVER "\",\"etcdcluster\":\"" COMPAT_CLUSTER "\"}"

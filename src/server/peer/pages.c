@@ -1,4 +1,6 @@
-/* pages: what etcd's members tell each other in plain JSON, and everybody who asks. */
+/* pages: what etcd's members tell each other in plain JSON, and everybody who asks. This thread has
+ * no reader slot in the store, so it must not call api_handle. */
+#include "base/proto/compat.h"
 #include "server/peer/incoming_request.h"
 #include "server/peer/protocol.h"
 
@@ -35,17 +37,6 @@ static void send_members(struct incoming_request *v)
     buf_fini(&b);
 }
 
-static void send_version(struct incoming_request *v)
-{
-    struct api_request rq = {.method = V2_M_GET, .target = SPAN("/version")};
-    struct api_result out;
-
-    api_handle(server_of(v)->api, 0, &rq, &out);
-    CP_ASSERT(out.outcome == API_REPLY);
-    respond(v, out.reply.status, JSON, out.reply.fixed);
-    api_reply_fini(&out.reply);
-}
-
 void incoming_request_page(struct incoming_request *v)
 {
     bool members = span_eq(v->path, SPAN("/members"));
@@ -59,5 +50,5 @@ void incoming_request_page(struct incoming_request *v)
     else if (members)
         send_members(v);
     else
-        send_version(v);
+        respond(v, 200, JSON, SPAN(COMPAT_VERSION_JSON));
 }

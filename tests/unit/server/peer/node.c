@@ -80,21 +80,6 @@ void api_members_for_peers(struct engine *e, struct buf *b)
     buf_lit(b, "[{\"id\":7}]\n");
 }
 
-void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out)
-{
-    (void)a;
-    (void)slot;
-    ck_assert(span_eq(rq->target, SPAN("/version")));
-    *out = (struct api_result){.outcome = API_REPLY};
-    out->reply.status = 200;
-    out->reply.fixed = SPAN("{\"etcdserver\":\"3\"}");
-}
-
-void api_reply_fini(struct api_reply *r)
-{
-    (void)r;
-}
-
 /* ---- nodes ---- */
 
 void pause_ms(unsigned ms)

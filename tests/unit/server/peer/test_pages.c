@@ -1,4 +1,5 @@
 /* What the peer port answers to everybody, to the byte as etcd 3.4 does (dates aside). */
+#include "base/proto/compat.h"
 #include "rig.h"
 
 #include <sys/socket.h>
@@ -16,7 +17,7 @@ static const struct {
      "Content-Type: application/json\r\nX-Etcd-Cluster-Id: cdf818194e3a8c32\r\n",
      "\r\n\r\n[{\"id\":7}]\n"},
     {"GET /members?x=1&y", "200 OK", "Content-Type: application/json\r\n", "[{\"id\":7}]\n"},
-    {"GET /version", "200 OK", "Content-Type: application/json\r\n", "{\"etcdserver\":\"3\"}"},
+    {"GET /version", "200 OK", "Content-Type: application/json\r\n", COMPAT_VERSION_JSON},
     {"POST /members", "405 Method Not Allowed", "Allow: GET\r\n" SNIFF, "Method Not Allowed\n"},
     {"OPTIONS /version", "405 Method Not Allowed", "Allow: GET\r\n" SNIFF, "Method Not Allowed\n"},
     {"GET /copse/v1/stream", "405 Method Not Allowed", "Allow: POST\r\n" SNIFF,
@@ -50,7 +51,7 @@ TEST(pages_are_as_in_etcd, .times = CP_COUNT(rows))
 TEST(one_connection_asks_again)
 {
     static const char rq[] = "GET /version HTTP/1.1\r\nHost: x\r\n\r\n";
-    char body[18];
+    char body[sizeof(COMPAT_VERSION_JSON) - 1];
     int fd;
 
     node_open(&b);

@@ -1,4 +1,5 @@
 /* Who is not let in at the peer port, and how many may knock for how long. */
+#include "base/proto/compat.h"
 #include "rig.h"
 
 #include "base/proto/limits.h"
@@ -96,7 +97,7 @@ static const struct clock fake_clock = {.mono_ns = fake_mono, .wall_ns = fake_wa
 /* The whole answer is read. */
 static void ask_on(int fd)
 {
-    char text[sizeof("{\"etcdserver\":\"3\"}") - 1];
+    char text[sizeof(COMPAT_VERSION_JSON) - 1];
 
     raw_send(fd, GET_VERSION, strlen(GET_VERSION));
     ck_assert_int_eq(raw_status(fd), 200);
