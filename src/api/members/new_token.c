@@ -1,7 +1,9 @@
 /* /new makes a token: a directory below which the members of a new cluster find each other.
  * A request has one write on its way. /new needs two: the directory, which expires, and the size of
  * the cluster in it. The first goes straight to the engine; the second, the request's own, objects
- * until the first is done. So a token without a size may be left behind, but none that stays. */
+ * until the first is done. A transaction would do both at once, but raise the feature level.
+ * So a token without a size may be left behind until it expires. The response is then HTTP 500,
+ * because 503 and 507 promise that nothing has changed. */
 #include "api/common/admit.h"
 #include "api/common/mime.h"
 #include "api/common/reply.h"
@@ -94,6 +96,8 @@ static void size_reply(struct api_write *write, struct api_reply *out)
         *out = t->refusal;
         t->refusal = (struct api_reply){0};
     } else {
+        if (write->proposal.code == V2_NO_MEMORY)
+            write->proposal.code = V2_RAFT_INTERNAL;
         (void)api_write_begin_reply(write, out);
     }
     out->changed = true;

@@ -78,7 +78,8 @@ static void propose(struct request *k, struct proposal *p, size_t echo_bytes)
     buf_clear(&p->cause);
     buf_lit(&p->cause, CAUSE_TOO_MANY);
     api_write_reply(&p, &r);
-    reply_try_later(&r);
+    if (!r.changed) /* /new has already proposed the first of its two writes */
+        reply_try_later(&r);
     reply_send(k, &r);
 }
 

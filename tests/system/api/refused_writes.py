@@ -18,6 +18,11 @@ LARGE = "v" * 20000
 TRIAL = {"if": [{"key": "/try", "treeIndex": 0}], "then": [{"action": "set", "key": "/try/a", "value": "1"}]}
 
 
+def member(*flags):
+    """The members that are added never start, so they get no vote."""
+    return Member("--strict-reconfig-check=false", *flags)
+
+
 def writes(m):
     """Prepares the member, and returns a request that succeeds on it for each way to write."""
     assert m.ask("PUT", "/v2/history/app", "bytes=1000000").status == 201
@@ -26,6 +31,7 @@ def writes(m):
     m.put("/app/a", "new")
     lease = m.ask("POST", "/v2/leases/lock", "ttl=3600&value=" + LARGE).json["node"]["createdIndex"]
     trial = m.ask("POST", "/v2/trials", TRIAL).json["id"]
+    other = m.ask("POST", "/v2/members", {"peerURLs": [free_url()]}).json["id"]
     m.enable_accounts(ann=(["/%d/%s" % (i, "p" * 100) for i in range(200)], []))
     return [
         ("PUT", "/v2/keys/set", "value=1"),
@@ -44,15 +50,15 @@ def writes(m):
         ("PUT", "/v2/auth/roles/ann", {"role": "ann", "grant": {"kv": {"write": ["/a"]}}}),
         ("PUT", "/v2/auth/users/bob", {"user": "bob", "password": "x", "roles": ["ann"]}),
         ("PUT", "/v2/members/" + m.own_id(), {"peerURLs": [m.peer, free_url()]}),
+        ("POST", "/v2/members", {"peerURLs": [free_url()]}),
         *(("DELETE", path, None) for path in (
             "/v2/keys/delete", "/v2/leases/lock?createdIndex=%d" % lease, "/v2/history/app", "/v2/trials/%d" % trial,
-            "/v2/auth/users/ann", "/v2/auth/roles/ann", "/v2/auth/enable")),
+            "/v2/members/" + other, "/v2/auth/users/ann", "/v2/auth/roles/ann", "/v2/auth/enable")),
         ("PUT", "/v2/auth/enable", None),
     ]
 
 
-# The first two need more members, and have short responses. The third changes no data.
-LEFT_OUT = {("POST", "/v2/members"), ("DELETE", "/v2/members/1"), ("PUT", "/config/local/log")}
+LEFT_OUT = {("PUT", "/config/local/log")}  # it changes no data
 
 
 def state(m):
@@ -73,32 +79,47 @@ def statuses(m, requests, send):
 
 
 def test_no_room_for_bodies():
-    with Member("--max-memory", "64M") as m, m.connect() as upload:
+    with member("--max-memory", "64M") as m, m.connect() as upload:
         requests = writes(m)
         upload.sendall(b"PUT /v2/keys/slow?raw HTTP/1.1\r\nHost: a\r\nContent-Length: 9500000\r\n\r\n" + b"v" * 9000000)
         wait_for(lambda: m.ask("GET", "/v2/keys/set").status == 503, "the upload does not fill the room")
         assert 503 in statuses(m, requests, m.ask)
 
 
+def fill(m):
+    names = itertools.count(m.index())
+    for size in 200000, 5000, 100, 0:
+        wait_for(lambda: m.ask("PUT", "/v2/keys/fill/%d?raw" % next(names), "v" * size).status == 507, "no limit", pause_s=0.001)
+
+
 def test_no_room_for_data():
-    with Member("--max-memory", "64M") as m:
+    with member("--max-memory", "64M") as m:
         # The key history gives way to new data, so no change is left to roll back.
         requests = [request for request in writes(m) if request[:2] != ("POST", "/v2/history/app")]
-        names = itertools.count()
-
-        def fill():
-            for size in 200000, 5000, 100, 0:
-                wait_for(lambda: m.ask("PUT", "/v2/keys/fill/%d?raw" % next(names), "v" * size).status == 507, "no limit", pause_s=0.001)
         found = set()
         for request in requests:
-            fill()
+            fill(m)
             found |= statuses(m, [request], m.ask)
         assert 507 in found
 
 
+def test_room_for_half_a_token():
+    """/new makes two writes. The room grows in steps smaller than the second, so that at some point only the first fits."""
+    with member("--max-memory", "64M") as m:
+        m.put("/room", "v" * 5000)
+        fill(m)
+        for size in range(5000, 0, -200):
+            m.put("/room", "v" * size)
+            before = state(m)
+            response = m.ask("PUT", "/new")
+            if state(m) != before:
+                break
+        assert response.status == 500, response
+
+
 def test_too_many_wrong_passwords():
     """Tries come back with time, so a request may also pass."""
-    with Member() as m, contextlib.ExitStack() as guesses:
+    with member() as m, contextlib.ExitStack() as guesses:
         requests = writes(m)[:-2]  # these turn authentication off and on
         m.change_accounts("users/eve", {"user": "eve", "password": "evepw", "roles": ["root"]})
         eve, numbers = Client(m.url, "eve:evepw"), itertools.count()
@@ -118,7 +139,7 @@ def test_each_route_that_writes_is_tried():
     """The table of permissions is itself checked against the source."""
     def route(method, path):
         return method, *path.partition("?")[0].split("/")[:4 if "/auth/" in path else 3]
-    with Member() as m:
+    with member() as m:
         tried = {route(*request[:2]) for request in [*writes(m), *LEFT_OUT]}
     wanted = {route(row.method, row.path) for row in missing_permission.ROWS if row.method not in ("GET", "HEAD")}
     assert wanted <= tried, wanted - tried

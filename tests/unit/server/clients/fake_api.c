@@ -191,6 +191,7 @@ void api_write_reply(struct proposal **p, struct api_reply *out)
         out->event = done->event;
     } else {
         out->status = 500;
+        out->changed = span_eq(blob_span(done->command), SPAN("second"));
         buf_span(&out->body, buf_as_span(&done->cause));
     }
     buf_fini(&done->cause);

@@ -43,6 +43,19 @@ TEST(full_engine_is_503)
     close(fd);
 }
 
+/* As with /new, whose first write is on its way by then. */
+TEST(a_refused_second_write_is_no_503)
+{
+    struct answer a = {0};
+    int fd = client_open();
+
+    fake_refuse(b.engine, 1);
+    ask(fd, "PUT", "PUT /write HTTP/1.1\r\nHost: x\r\nContent-Length: 6\r\n\r\nsecond", 500, &a);
+    ck_assert_ptr_null(answer_header(&a, "Retry-After"));
+    answer_fini(&a);
+    close(fd);
+}
+
 #define READ_ONE "GET /read/size/3 HTTP/1.1\r\nHost: x\r\n\r\n"
 
 TEST(quorum_read_is_answered_when_the_engine_has)
