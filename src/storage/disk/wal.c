@@ -466,6 +466,10 @@ void wal_close_sealed(struct wal *w)
 {
     uint64_t busy_ms = atomic_load(&w->busy_ms);
     bool hangs = busy_ms != 0 && busy_ms == atomic_load(&w->hang_ms);
+    if (hangs)
+        log_warn("wal.not_sealed", LOG_S("dir", w->dir), LOG_S("reason", "the disk hangs"),
+                 LOG_S("effect", "the stop waits for the last write, and adds no closing record"),
+                 LOG_S("do", "check the disk with dmesg and iostat"));
     finish_writing(w);
     pthread_mutex_lock(&w->lock);
     int trouble = w->trouble;

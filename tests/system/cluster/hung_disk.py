@@ -11,6 +11,7 @@ from pathlib import Path
 
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
+from lib.member import copse
 
 HANG_S = 10  # WAL_HANG_S
 SLOW_S = 1  # SLOW_SYNC_MS
@@ -65,6 +66,27 @@ def test_a_hung_disk_is_reported_until_it_moves():
             assert "\ncopse_healthy 0\n" in hung.ask("GET", "/metrics").text
         hung.wait_healthy()
         wait_for(lambda: shows("3 of 3 members up"), "the member stays failing")
+
+
+def test_a_hung_disk_gets_no_closing_record():
+    """The stop has to wait for the sync that hangs, but begins no other."""
+    with Cluster(1) as c:
+        m = c.all[0]
+        launch_on_slow_disk(c, m, HOLD_NO_WRITES="1")
+
+        def last_record():
+            return [line for line in copse("dump", "--log", m.data)[1].split("\n") if '"record"' in line][-1]
+        m.put("/k", "1")
+        with m.connect() as s, frozen_disk(c):
+            s.sendall(b"PUT /v2/keys/k?value=2 HTTP/1.0\r\n\r\n")
+            m.logs("wal.hangs")
+            m.signal(signal.SIGTERM)
+            m.logs("wal.not_sealed")
+        assert m.ended() == 0
+        assert '"record":"entry"' in last_record()
+        m.start().put("/k", "3")
+        assert m.stop() == 0
+        assert '"record":"state"' in last_record()
 
 
 def test_slow_syncs_only_warn():
