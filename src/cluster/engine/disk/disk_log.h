@@ -35,7 +35,8 @@ int disk_log_sync(void *log, struct err *err);
 
 /* How many of the N entries at ENTRIES the log has room for, from the front. */
 unsigned disk_log_fits(const struct engine_env *env, const struct log_entry *entries, unsigned n);
-/* True while less than half waits of what would keep a follower from getting more entries. */
+/* A follower gets no more entries once too many entries or bytes wait for its disk. Returns true
+ * while it is below half of both limits. */
 bool disk_log_has_margin(const struct disk_log *log);
 /* Takes from an append what has no room: never what is in our log, so that what is left is a
  * message the leader might have sent. PAUSED: no new entry has room. */

@@ -12,7 +12,7 @@ struct store;
 struct watch_begin {
     uint64_t etcd_index, raft_index, raft_term;
     struct store *store;
-    bool is_outage;  /* it is refused, unless it outlasts that */
+    bool is_outage;  /* see checkup.h: only a watch with `outlasts_outage` is accepted */
     bool loading;    /* there is no tree: it is refused */
     bool last_turn;  /* nobody may wait for the next one */
 };
