@@ -217,8 +217,8 @@ def test_a_limit_of_threads_is_named():
 
 
 def test_no_advice_takes_the_directory_of_another_user():
-    if os.getuid() != 0 or os.environ.get("COPSE_SANITIZE", "no") != "no":
-        raise Skipped("it needs root, and a program that can run as any user")
+    if os.getuid() != 0:
+        raise Skipped("it needs root")
     with tempfile.TemporaryDirectory() as top, open(os.environ["COPSE"], "rb") as program:
         def advice(**variables):
             return subprocess.run(["/proc/self/fd/%d" % program.fileno(), "serve", "--print-config"], capture_output=True, text=True,
