@@ -5,7 +5,10 @@ import fcntl
 import os
 import socket
 import struct
+import tempfile
 import threading
+
+from lib.harness import Skipped, run
 
 CLONE_NEWUSER, CLONE_NEWNS, CLONE_NEWNET = 0x10000000, 0x00020000, 0x40000000
 MS_BIND, MS_REC, MS_PRIVATE = 4096, 16384, 1 << 18
@@ -33,6 +36,14 @@ def own_network(scratch):
     except OSError:
         return False
     return True
+
+
+def run_in_own_network():
+    """Runs the cases of the script, which may listen on all addresses."""
+    with tempfile.TemporaryDirectory() as scratch:
+        if not own_network(scratch):
+            raise Skipped("no network of its own")
+        return run()
 
 
 def packed(name):

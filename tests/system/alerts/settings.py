@@ -3,12 +3,11 @@
 """copse status shows the feature level, and warns of risky settings without changing its exit status."""
 import json
 import sys
-import tempfile
 
 from lib.cluster import Cluster
-from lib.harness import Skipped, needs, run, wait_for
+from lib.harness import needs, wait_for
 from lib.member import Member, copse
-from lib.own_network import own_network
+from lib.own_network import run_in_own_network
 from lib.ports import free_port
 from system.alerts.certificates import Files
 
@@ -54,12 +53,5 @@ def test_a_plain_url_beside_client_certificates():
                 assert {p["kind"] for p in status["problems"]} <= {"disk"}, status
 
 
-def main():
-    with tempfile.TemporaryDirectory() as scratch:
-        if not own_network(scratch):
-            raise Skipped("no network of its own")
-        return run()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_in_own_network())

@@ -7,9 +7,9 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import Skipped, run, wait_for
+from lib.harness import wait_for
 from lib.member import Member
-from lib.own_network import own_network
+from lib.own_network import run_in_own_network
 
 
 def warns(scheme, host, *flags, accounts=True):
@@ -44,12 +44,5 @@ def test_https():
         assert not warns("https", "0.0.0.0", *files, "--peer-trusted-ca-file", top + "/ca.pem")
 
 
-def main():
-    with tempfile.TemporaryDirectory() as scratch:
-        if not own_network(scratch):
-            raise Skipped("no network of its own")
-        return run()
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_in_own_network())
