@@ -98,7 +98,7 @@ struct api_result {
     enum api_counted counted;
     struct api_reply reply;
     struct proposal *proposal; /* API_PROPOSE: given, without owner and done */
-    size_t echo_bytes;         /* API_PROPOSE: of stored values that its reply may repeat */
+    size_t reserved_bytes;     /* API_PROPOSE: to reserve among the bodies */
     struct quorum_read *read;  /* API_READ: given, without owner and done; from mem_zalloc */
     struct secret *secret;     /* API_SECRET: given, without owner and done */
     struct watch_spec watch;   /* API_WATCH: given */
@@ -139,4 +139,6 @@ void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint
 /* Appends the next piece, about MAX bytes and at least one. False, and nothing appended: there are
  * no more. */
 bool api_listing_more(struct api_listing *l, struct buf *b, size_t max);
+/* Whether it keeps a version of the tree. The results of a transaction do not. */
+bool api_listing_is_pinned(const struct api_listing *l);
 void api_listing_free(struct api_listing *l);

@@ -1,6 +1,9 @@
 /* Data may take four fifths of the limit less a fixed reserve, and at least a quarter. */
 #include "base/memory_budget.h"
 
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/memory.h"
 #include "base/num.h"
 
 #include <inttypes.h>
@@ -10,11 +13,17 @@
 /* Of the ceiling: the data limit is lowered above the first, and restored below the second. */
 #define CROWDED_PERCENT  95
 #define RELIEVED_PERCENT 90
+#define TRIM_PAUSE_MS    100
+#define SHORT_MS         2000
+#define REPORTED_MS      2000 /* after a write, until the reports of the peers show its effect */
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
 {
     *budget = (struct memory_budget){.limit_bytes = limit_bytes,
                                      .spare_bytes = memory_spare(limit_bytes, 0),
+                                     .least_limit_bytes = limit_bytes,
+                                     .least_spare_bytes = memory_spare(limit_bytes, 0),
+                                     .peers_free_bytes = UINT64_MAX,
                                      .data_limit_bytes = memory_data_limit(limit_bytes)};
 }
 
@@ -45,12 +54,19 @@ int memory_too_small(const struct memory_budget *budget, uint64_t data_bytes, st
                    needed_bytes / MIB, budget->limit_bytes / MIB);
 }
 
-uint64_t memory_ceiling(const struct memory_budget *budget)
+uint64_t memory_ceiling_of(uint64_t limit_bytes)
 {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-    budget = NULL; /* most of the resident memory is the sanitizer's */
+    (void)limit_bytes;
+    return UINT64_MAX; /* most of the resident memory is the sanitizer's */
+#else
+    return limit_bytes / 100 * CEILING_PERCENT;
 #endif
-    return budget != NULL ? budget->limit_bytes / 100 * CEILING_PERCENT : UINT64_MAX;
+}
+
+uint64_t memory_ceiling(const struct memory_budget *budget)
+{
+    return budget != NULL ? memory_ceiling_of(budget->limit_bytes) : UINT64_MAX;
 }
 
 void memory_budget_measured(struct memory_budget *budget, uint64_t resident_bytes,
@@ -87,9 +103,62 @@ size_t memory_hold_most(const struct memory_budget *budget)
     return budget != NULL ? (size_t)(atomic_load(&budget->spare_bytes) / 2) : SIZE_MAX;
 }
 
+size_t memory_write_most(const struct memory_budget *budget)
+{
+    return budget != NULL ? (size_t)(atomic_load(&budget->least_spare_bytes) / 4 * 3) : SIZE_MAX;
+}
+
 size_t memory_hold_room(const struct memory_budget *budget)
 {
     size_t others = budget != NULL ? atomic_load(&budget->held_bytes) : 0;
     return others > 0 ? num_excess(memory_share(budget, SHARE_HELD), others)
                       : memory_hold_most(budget);
+}
+
+static bool fits_margin(uint64_t limit_bytes, uint64_t bytes)
+{
+    return bytes <= limit_bytes / 100 * (100 - CEILING_PERCENT);
+}
+
+static bool fits_now(const struct memory_budget *budget, uint64_t bytes)
+{
+    return memory_resident() + atomic_load(&budget->promised_bytes) + bytes <=
+           memory_ceiling(budget);
+}
+
+bool memory_has_room(struct memory_budget *budget, uint64_t bytes)
+{
+    if (budget == NULL || fits_margin(budget->limit_bytes, bytes) || fits_now(budget, bytes))
+        return true;
+    uint64_t now_ms = clock_mono_ms();
+    if (now_ms >= atomic_load(&budget->next_trim_ms)) {
+        mem_trim();
+        atomic_store(&budget->next_trim_ms, clock_mono_ms() + TRIM_PAUSE_MS);
+        if (fits_now(budget, bytes))
+            return true;
+    }
+    atomic_store(&budget->short_until_ms, now_ms + SHORT_MS);
+    return false;
+}
+
+/* The reports of the peers do not show the latest writes yet, so these count as if they still
+ * had their memory. Each further write halves that, because a peer applies them one by one. */
+bool memory_admit_write(struct memory_budget *budget, uint64_t bytes)
+{
+    if (budget == NULL || fits_margin(atomic_load(&budget->least_limit_bytes), bytes))
+        return true;
+    uint64_t now_ms = clock_mono_ms(), unreported_bytes = 0;
+    if (now_ms < atomic_load(&budget->unreported_until_ms))
+        unreported_bytes = atomic_load(&budget->unreported_bytes);
+    if (!memory_has_room(budget, bytes) ||
+        bytes + unreported_bytes > atomic_load(&budget->peers_free_bytes))
+        return false;
+    atomic_store(&budget->unreported_bytes, bytes + unreported_bytes / 2);
+    atomic_store(&budget->unreported_until_ms, now_ms + REPORTED_MS);
+    return true;
+}
+
+bool memory_is_short(const struct memory_budget *budget)
+{
+    return budget != NULL && clock_mono_ms() < atomic_load(&budget->short_until_ms);
 }

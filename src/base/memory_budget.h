@@ -42,6 +42,12 @@ struct memory_budget {
     _Atomic uint64_t
         data_limit_bytes; /* memory_data_limit(), or less if the process is too large */
     atomic_bool exhausted;
+    /* The engine writes these, from the reports of the members: */
+    _Atomic uint64_t least_limit_bytes, least_spare_bytes; /* of the smallest member */
+    _Atomic uint64_t peers_free_bytes; /* below the ceiling of the fullest peer */
+    /* For memory_has_room and memory_admit_write. The times are monotonic. */
+    _Atomic uint64_t next_trim_ms, short_until_ms;
+    _Atomic uint64_t unreported_bytes, unreported_until_ms;
 };
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes);
@@ -59,6 +65,7 @@ uint64_t memory_data_limit(uint64_t limit_bytes);
 int memory_too_small(const struct memory_budget *budget, uint64_t data_bytes, struct err *e);
 /* The resident size above which memory is exhausted. */
 uint64_t memory_ceiling(const struct memory_budget *budget);
+uint64_t memory_ceiling_of(uint64_t limit_bytes);
 
 static inline size_t memory_share(const struct memory_budget *budget, enum memory_share share)
 {
@@ -67,8 +74,8 @@ static inline size_t memory_share(const struct memory_budget *budget, enum memor
     return (size_t)(atomic_load_explicit(&budget->spare_bytes, memory_order_relaxed) / share);
 }
 
-/* Memory that a small request makes the member keep for a while: a past tree, or copies of large
- * values. Starts with its budget, and no bytes. */
+/* Memory that a request makes the member keep for a while, beyond its body: a past tree, or copies
+ * of large values. Starts with its budget, and no bytes. */
 struct memory_hold {
     struct memory_budget *budget;
     size_t bytes;
@@ -89,6 +96,19 @@ static inline void memory_release(struct memory_hold *hold)
  * alone, and the most that a new one can take now. */
 size_t memory_hold_most(const struct memory_budget *budget);
 size_t memory_hold_room(const struct memory_budget *budget);
+/* The most that one write may need while it is applied. Every member applies it, so the smallest
+ * one decides, even while it is down. */
+size_t memory_write_most(const struct memory_budget *budget);
+
+/* The shares add up to more than the spare memory, and one large request may exceed its share. So
+ * such a request is also compared with the real size of the process. Returns false if BYTES more
+ * would take it above its ceiling. Whatever is smaller than the margin above the ceiling passes
+ * without a look. */
+bool memory_has_room(struct memory_budget *budget, uint64_t bytes);
+/* The same for a write, which needs that room on the other members too. */
+bool memory_admit_write(struct memory_budget *budget, uint64_t bytes);
+/* True for a moment after memory_has_room has returned false. */
+bool memory_is_short(const struct memory_budget *budget);
 
 /* True while responses that pin a version must be cut. */
 static inline bool memory_wants_pins_back(const struct memory_budget *budget)

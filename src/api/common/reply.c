@@ -19,6 +19,8 @@ void api_reply_fini(struct api_reply *r)
     buf_fini(&r->body);
     event_unref(r->event);
     blob_unref(r->shared);
+    if (r->pieces != NULL)
+        api_listing_free(r->pieces);
     for (unsigned i = 0; i < r->n_results; i++)
         event_unref(r->results[i]);
     mem_free(r->results);

@@ -57,7 +57,8 @@ enum api_type {
     API_TYPE_PAGE_IMAGE
 };
 
-/* A reply that is complete. Exactly one of body, shared, event, fixed carries the bytes. */
+/* A reply that is complete. Exactly one of body, shared, event, pieces and fixed carries the bytes.
+ */
 struct api_reply {
     int status;
     enum api_type type;
@@ -77,6 +78,8 @@ struct api_reply {
     struct buf body;     /* owned */
     struct blob *shared; /* a body that other replies have too; one reference */
     struct event *event; /* its JSON is the body; one reference */
+    struct api_listing *pieces; /* owned; only for a write whose results are too large to copy */
+    size_t pieces_bytes;
     /* What was done, where no event is the body; for the audit log; owned, one reference each. */
     struct event **results;
     unsigned n_results;

@@ -1,13 +1,24 @@
 #include "api/common/write.h"
 
 #include "api/common/reply.h"
+#include "base/json/jsonw.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "data/store/edit.h"
+#include "data/store/footprint.h"
+#include "data/store/node.h"
 #include "data/store/read.h"
 
 /* A refresh for so long is a sign of life, as from pull. No expiry makes it urgent. */
-#define HEARTBEAT_TTL_S (UINT64_C(365) * 86400)
+#define HEARTBEAT_TTL_S   (UINT64_C(365) * 86400)
+#define SMALL_WRITE_BYTES 2048
+/* No transaction that the store accepts has larger results, so counting can stop here. */
+#define RESULTS_BYTES_MAX (6 * ((uint64_t)LIMIT_TXN_ANSWER_BYTES + 2 * LIMIT_FORM_BYTES))
+/* Clients know from its beginning that nothing was written. */
+#define NO_ROOM_NOW                                                                                \
+    "etcdserver: too many requests for the free memory of a member: retry, write less at a "       \
+    "time, or raise --max-memory"
 
 /* What no member can read would end them all, at each start again: it must not reach the log. */
 static bool is_readable(const struct blob *command)
@@ -28,58 +39,101 @@ static bool changes_keys(enum command_kind kind)
            kind == COMMAND_LEASE;
 }
 
-/* A response can repeat a value that stays: after a `get`, a refresh, or a comparison that fails.
- */
-static size_t echo_bytes(const struct api_call *call, struct span key)
+/* What a write needs beyond the body of its request. */
+struct need {
+    uint64_t result_bytes; /* its events, which are also its response */
+    uint64_t all_bytes;
+    uint64_t line_bytes;  /* of its largest value in the snapshot that a large write makes due */
+    uint64_t freed_bytes; /* resident now, and freed before it is applied */
+};
+
+static void add_need(struct need *need, const struct api_call *call, const struct store_op *op)
 {
-    const struct node *node;
-    struct node_view view;
-    size_t missing;
-    if (read_find(view_version(call->view), key, &node, &missing) != V2_OK)
-        return 0;
-    node_view(node, &view);
-    return view.dir ? 0 : view.value.len;
+    uint64_t bytes = footprint_of_result(version_root(view_version(call->view)), op);
+    need->result_bytes += bytes;
+    need->all_bytes += bytes + footprint_in_transit(op);
+    if (op->value.len > MEMORY_HOLD_SMALL)
+        need->line_bytes = num_max(need->line_bytes, jsonw_str_bytes(op->value));
 }
 
-static size_t list_echo_bytes(const struct api_call *call, const struct txn_list *l)
+/* Most writes are too small to be worth counting. */
+static bool is_small(const struct api_call *call, const struct store_op *op)
 {
-    size_t bytes = 0;
-    for (unsigned i = 0; i < l->n; i++)
-        if (l->op[i].op.verb == OP_GET)
-            bytes += echo_bytes(call, l->op[i].op.path);
-    return num_min(bytes, LIMIT_TXN_ANSWER_BYTES);
+    const struct node *old = edit_node_at(version_root(view_version(call->view)), op->path);
+    return op->path.len + op->value.len + (old != NULL ? old->value_len : 0) <= SMALL_WRITE_BYTES;
 }
 
-static size_t txn_echo_bytes(const struct api_call *call, const struct txn *t)
+static struct need larger_need(struct need a, struct need b)
 {
-    size_t bytes = num_max(list_echo_bytes(call, &t->then), list_echo_bytes(call, &t->otherwise));
-    for (unsigned i = 0; i < t->n_conditions; i++)
+    return a.all_bytes >= b.all_bytes ? a : b;
+}
+
+static struct need list_need(const struct api_call *call, const struct txn_list *l)
+{
+    struct need need = {0};
+    for (unsigned i = 0; i < l->n && need.result_bytes <= RESULTS_BYTES_MAX; i++)
+        add_need(&need, call, &l->op[i].op);
+    return need;
+}
+
+static struct need txn_need(const struct api_call *call, const struct txn *t)
+{
+    struct need most = larger_need(list_need(call, &t->then), list_need(call, &t->otherwise));
+    uint64_t read_bytes = 0;
+    for (unsigned i = 0; i < t->n_conditions && read_bytes <= RESULTS_BYTES_MAX; i++) {
+        struct need error = {0}; /* a comparison that fails shows the value */
         if ((t->condition[i].asks & TXN_VALUE) != 0)
-            bytes = num_max(bytes, echo_bytes(call, t->condition[i].key));
-    return bytes;
+            add_need(&error, call, &(struct store_op){.verb = OP_GET, .path = t->condition[i].key});
+        read_bytes += error.result_bytes;
+        most = larger_need(most, error);
+    }
+    most.freed_bytes = num_min(call->rq->body.len, most.result_bytes); /* it has been decoded */
+    return most;
 }
 
-/* Counts what the write needs beyond the body of its request: two more copies of the values that it
- * repeats, and OTHER_BYTES. Drops it if there is no room. */
-static struct api_write *hold(const struct api_call *call, struct api_write *write,
-                              size_t repeated_bytes, size_t other_bytes, struct api_result *out)
+static void refuse_too_large(uint64_t bytes, uint64_t most_bytes, struct api_reply *out)
 {
-    size_t bytes = 2 * repeated_bytes + other_bytes;
-    out->echo_bytes = repeated_bytes;
-    bool for_good = bytes > memory_hold_most(call->api->memory);
-    write->memory.budget = call->api->memory;
-    if (!for_good && memory_hold(&write->memory, bytes))
-        return write;
-    blob_unref(write->proposal.command);
-    mem_free(write);
-    out->proposal = NULL;
-    out->outcome = API_REPLY;
-    api_no_room(&out->reply, for_good);
-    return NULL;
+    struct buf cause = {0};
+    buf_printf(&cause,
+               "this write needs %.1f MiB of memory for its new and old values, and the smallest "
+               "member allows %.1f MiB: write less at a time, or raise its --max-memory",
+               (double)bytes / MIB, (double)most_bytes / MIB);
+    api_error(out, V2_NO_MEMORY, buf_as_span(&cause), 0);
+    buf_fini(&cause);
 }
 
-struct api_write *api_propose(const struct api_call *call, struct command *c,
-                              api_write_replier *reply, struct api_result *out)
+/* Deleting one key is never too large, because that is how a full member gets room again. */
+static bool deletes_one_key(const struct command *c)
+{
+    return (c->kind == COMMAND_STORE && c->op.verb == OP_DELETE) ||
+           (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_END);
+}
+
+/* Returns false, with a refusal, if there is no room for the write. */
+static bool reserve(struct memory_hold *memory, struct need need, size_t most_bytes,
+                    struct api_result *out)
+{
+    /* The server counts what is too small for a hold among the bodies. */
+    out->reserved_bytes = num_min(need.all_bytes, MEMORY_HOLD_SMALL);
+    if (need.all_bytes <= MEMORY_HOLD_SMALL)
+        return true;
+    uint64_t more_bytes = num_excess(need.all_bytes + need.line_bytes, need.freed_bytes);
+    if (need.all_bytes > most_bytes)
+        refuse_too_large(need.all_bytes, most_bytes, &out->reply);
+    else if (!memory_hold(memory, need.all_bytes))
+        api_no_room(&out->reply, false);
+    else if (!memory_admit_write(memory->budget, more_bytes))
+        api_try_later(&out->reply, NO_ROOM_NOW);
+    else
+        return true;
+    memory_release(memory);
+    return false;
+}
+
+/* Takes MEMORY. */
+static struct api_write *propose(const struct api_call *call, struct command *c,
+                                 struct memory_hold memory, api_write_replier *reply,
+                                 struct api_result *out)
 {
     /* A user needs the feature level of history, which the first rule has brought. */
     if (call->view->caller.kind == CALLER_USER && changes_keys(c->kind) &&
@@ -88,34 +142,50 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
     struct blob *command = command_encode(c);
     if (!is_readable(command)) {
         blob_unref(command);
+        memory_release(&memory);
         api_message(&out->reply, 500, SPAN("Internal Server Error"));
         return NULL;
     }
     struct api_write *write = mem_zalloc(sizeof *write);
     write->proposal.command = command;
     write->reply = reply;
+    write->memory = memory;
     out->proposal = &write->proposal;
     out->outcome = API_PROPOSE;
-    if (c->kind == COMMAND_STORE && (c->op.flags & (OP_HAS_PREV_VALUE | OP_REFRESH)) != 0) {
-        write->proposal.is_heartbeat =
-            (c->op.flags & OP_REFRESH) != 0 && c->op.ttl_s >= HEARTBEAT_TTL_S;
-        return hold(call, write, echo_bytes(call, c->op.path), 0, out);
-    }
-    if (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_RENEW)
-        return hold(call, write, echo_bytes(call, c->lease.key), 0, out);
+    write->proposal.is_heartbeat = c->kind == COMMAND_STORE && (c->op.flags & OP_REFRESH) != 0 &&
+                                   c->op.ttl_s >= HEARTBEAT_TTL_S;
     return write;
+}
+
+struct api_write *api_propose(const struct api_call *call, struct command *c,
+                              api_write_replier *reply, struct api_result *out)
+{
+    struct need need = {0};
+    if (c->kind == COMMAND_STORE && !is_small(call, &c->op))
+        add_need(&need, call, &c->op);
+    else if (c->kind == COMMAND_LEASE)
+        add_need(&need, call,
+                 &(struct store_op){.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value});
+    struct memory_hold memory = {call->api->memory, 0};
+    if (need.all_bytes > 0 &&
+        !reserve(&memory, need, deletes_one_key(c) ? SIZE_MAX : memory_write_most(memory.budget),
+                 out))
+        return NULL;
+    return propose(call, c, memory, reply, out);
 }
 
 struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
                                   api_write_replier *reply, struct api_result *out)
 {
+    struct memory_hold memory = {call->api->memory, 0};
+    if (!reserve(&memory, txn_need(call, txn), memory_write_most(memory.budget), out))
+        return NULL;
     struct buf packed = {0};
     struct command c = {.kind = txn_pack(&packed, txn)};
     c.txn = buf_as_span(&packed);
-    size_t extra_bytes = num_excess(packed.len, call->rq->body.len);
-    struct api_write *write = api_propose(call, &c, reply, out);
+    struct api_write *write = propose(call, &c, memory, reply, out);
     buf_fini(&packed);
-    return write != NULL ? hold(call, write, txn_echo_bytes(call, txn), extra_bytes, out) : NULL;
+    return write;
 }
 
 bool api_write_begin_reply(struct api_write *write, struct api_reply *out)

@@ -15,11 +15,11 @@ struct api_write {
     /* What the feature remembers of the request. Freed with the write. */
     uint64_t variant;
     struct buf text;
-    struct memory_hold memory; /* for the values that its response may repeat */
+    struct memory_hold memory; /* for its new and old values */
 };
 
 /* Makes the command the result of the call, and adds the user to it. Returns NULL, with a reply, if
- * no member could read the command from the log, or if there is no memory for its response. */
+ * no member could read the command from the log, or if there is no memory to apply it. */
 struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out);
 struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,

@@ -195,6 +195,8 @@ static bool plan_step(const struct api_call *call, struct span key, struct rollb
     *steps = rollback_steps_new(key, r->before,
                                 num_min(ROLLBACK_STEPS_BYTES_MAX,
                                         memory_hold_most(call->api->memory) / STEPS_SHARE_OF_HOLD));
+    /* A step must also fit beside watches, and beside what the steps before it have left. */
+    (*steps)->step_memory_bytes = memory_write_most(call->api->memory) / 6;
     if (rollback_plan(&r->plan, v, key, r->before, r->tree_bytes_max, *steps))
         return true;
     rollback_steps_free(*steps);
@@ -245,6 +247,19 @@ static enum v2_code plan_within_memory(const struct api_call *call, const struct
     return V2_NO_MEMORY;
 }
 
+/* Replaces the refusal of a write that is too large for the memory. */
+static void advise_steps(struct api_reply *out, const struct history_request *h)
+{
+    struct buf cause = {0};
+    buf_printf(&cause,
+               "the changes do not fit into memory at once: use `copse rollback --in-steps%s`, or "
+               "raise --max-memory",
+               h->rollback == HISTORY_UNDO_CHANGE ? " --to INDEX" : "");
+    api_reply_fini(out);
+    api_error(out, V2_NO_MEMORY, buf_as_span(&cause), 0);
+    buf_fini(&cause);
+}
+
 void history_rollback(const struct api_call *call, const struct history_request *h,
                       struct api_result *out)
 {
@@ -275,6 +290,8 @@ void history_rollback(const struct api_call *call, const struct history_request 
         struct api_write *write = api_propose_txn(call, &r.plan.txn, reply, out);
         if (write != NULL)
             begin_body(&write->text, v, h, &r);
+        else if (out->reply.status == 507 && !is_step(h))
+            advise_steps(&out->reply, h);
     }
     if (steps != NULL && code == V2_OK && !r.plan.complete)
         steps = atomic_exchange(&call->api->rollback_steps, steps);

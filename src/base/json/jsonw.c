@@ -98,6 +98,20 @@ size_t jsonw_wide_len(const unsigned char *p, size_t left)
     return left >= 4 && is_continuation(p[3]) ? 4 : 0;
 }
 
+/* jsonw_wide_len for any byte, with a single branch for most of them. */
+static inline size_t wide_len_at(const unsigned char *p, size_t at, size_t len)
+{
+    bool may_be_wide = ((p[at] << 8 | p[at + (at + 1 < len)]) & 0xc0c0) == 0xc080;
+
+    return may_be_wide ? jsonw_wide_len(p + at, len - at) : 0;
+}
+
+/* Go escapes U+2028 and U+2029, because they end a line in JavaScript. P has N valid bytes. */
+static bool is_separator(const unsigned char *p, size_t n)
+{
+    return n == 3 && p[0] == 0xe2 && p[1] == 0x80 && (p[2] | 1) == 0xa9;
+}
+
 /* Writes the characters that begin in the next few bytes from AT on, and returns the offset after
  * them. The processor cannot predict the class of a byte in binary data, so single bytes are
  * written without a branch on it. */
@@ -110,16 +124,15 @@ static size_t add_mixed(struct buf *b, const unsigned char *p, size_t at, size_t
     char *out = b->ptr + b->len;
 
     while (at < end) {
-        unsigned char c = p[at], next = p[at + (at + 1 < len)];
-        bool may_be_wide = ((c << 8 | next) & 0xc0c0) == 0xc080;
-        size_t n = may_be_wide ? jsonw_wide_len(p + at, len - at) : 0;
+        unsigned char c = p[at];
+        size_t n = wide_len_at(p, at, len);
 
         if (n == 0) {
             memcpy(out, &escapes[c], sizeof(struct escape));
             *out = class_of[c] == CLEAN ? (char)c : '\\';
             out += escapes[c].extra_bytes + 1;
             n = 1;
-        } else if (n == 3 && c == 0xe2 && next == 0x80 && (p[at + 2] | 1) == 0xa9) {
+        } else if (is_separator(p + at, n)) {
             out = mempcpy(out, p[at + 2] == 0xa8 ? "\\u2028" : "\\u2029", ESCAPE_BYTES_MAX);
         } else {
             out = mempcpy(out, p + at, n);
@@ -143,6 +156,25 @@ void jsonw_str(struct buf *b, struct span s)
         at = end < s.len ? add_mixed(b, p, end, s.len) : end;
     }
     buf_char(b, '"');
+}
+
+size_t jsonw_str_bytes(struct span s)
+{
+    const unsigned char *p = (const unsigned char *)s.ptr;
+    size_t bytes = s.len + 2;
+
+    for (size_t at = 0; (at = skip_clean(p, at, s.len)) < s.len;) {
+        for (size_t end = num_min(s.len, at + MIXED_BYTES); at < end;) {
+            size_t n = wide_len_at(p, at, s.len);
+
+            if (n == 0)
+                bytes += escapes[p[at++]].extra_bytes;
+            else if (is_separator(p + at, n))
+                bytes += ESCAPE_BYTES_MAX - n;
+            at += n;
+        }
+    }
+    return bytes;
 }
 
 void jsonw_text(struct buf *b, struct span s)

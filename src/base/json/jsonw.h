@@ -8,7 +8,9 @@
 /* A quoted string: < > & U+2028 U+2029 and controls escaped, each invalid UTF-8 byte as \ufffd. As
  * Go's encoding/json. */
 void jsonw_str(struct buf *b, struct span s);
-/* The same with escapes only where JSON asks for them. S is UTF-8. */
+/* The length of what jsonw_str writes. */
+size_t jsonw_str_bytes(struct span s);
+/* As jsonw_str, with escapes only where JSON asks for them. S is UTF-8. */
 void jsonw_text(struct buf *b, struct span s);
 bool jsonw_is_utf8(struct span s);
 /* The number of bytes at the start of S that are ASCII, and need no escape in any JSON string. */

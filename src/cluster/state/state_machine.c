@@ -1,5 +1,6 @@
 #include "cluster/state/state_machine.h"
 
+#include "base/json/jsonw.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -33,6 +34,7 @@ void state_machine_init(struct state_machine *s, uint64_t cluster_id, struct clu
 {
     s->cluster_id = cluster_id;
     s->time = time;
+    s->lease_events_bytes_max = SIZE_MAX;
     s->store = store_new();
     s->hub = hub_new(history_events, history_bytes, existed, s);
     known_members_init(&s->members);
@@ -70,17 +72,13 @@ static struct render_time time_at(const struct state_machine *s, int64_t stamp_n
     return (struct render_time){stamp_ns, s->clocks.wall_ns};
 }
 
-/* Renders what was done, and keeps the event until the changes are published. P, if someone waits,
- * gets the event as its answer. The result is used up. */
-static void add_event(struct state_machine *s, const struct store_result *r, int64_t stamp_ns,
-                      struct proposal *p)
+/* Keeps EVENT, which is that of R, until the changes are published. The result is used up. */
+static inline void keep_event(struct state_machine *s, const struct store_result *r,
+                              int64_t stamp_ns, struct event *event)
 {
-    struct event *event = render_event(r, time_at(s, stamp_ns));
     if (r->node.expires_ns != 0)
         cluster_time_gave_ttl(s->time, stamp_ns);
     s->lease_losses += r->has_prev && store_may_have_lost(s->store, r);
-    if (p != NULL)
-        p->event = event_ref(event);
     if (s->events_n == s->events_cap) {
         s->events_cap = s->events_cap > 0 ? 2 * s->events_cap : EVENTS_MAX;
         s->events = mem_realloc(s->events, s->events_cap * sizeof(struct event *));
@@ -88,6 +86,16 @@ static void add_event(struct state_machine *s, const struct store_result *r, int
     s->events[s->events_n++] = event;
     s->events_bytes += event->json_len;
     s->changed = true;
+}
+
+/* Renders and keeps what was done. P, if someone waits, gets the event as its answer. */
+static void add_event(struct state_machine *s, const struct store_result *r, int64_t stamp_ns,
+                      struct proposal *p)
+{
+    struct event *event = render_event(r, time_at(s, stamp_ns));
+    if (p != NULL)
+        p->event = event_ref(event);
+    keep_event(s, r, stamp_ns, event);
 }
 
 /* Members, accounts and the cluster's level cost store indexes: etcd keeps them in the same tree.
@@ -166,16 +174,27 @@ static void apply_op(struct state_machine *s, const struct command *c, struct pr
         add_event(s, &r, c->stamp_ns, p);
 }
 
-/* All keys of a lease that ends, its own last. Gives their number, at least 1. */
+/* All keys of a lease that ends, its own last. Returns their number, at least 1.
+ *
+ * They go at once, and unlike a write, that cannot be refused for its size. So events that do not
+ * fit into memory get no JSON, and their watchers read the state again. The event of the key that C
+ * names is always rendered, because it is the response. */
 static uint32_t end_lease(struct state_machine *s, struct lease *l, enum v2_action action,
-                          int64_t stamp_ns)
+                          const struct command *c)
 {
     enum engine_counter counter = action == V2_EXPIRE ? COUNT_EXPIRE : COUNT_DELETE_OK;
     struct store_result r;
     uint32_t n = 0;
     while (store_end_lease(s->store, l, action, &r)) {
         metric_count(&s->counters[counter], 1);
-        add_event(s, &r, stamp_ns, NULL);
+        bool fits = s->events_bytes + jsonw_str_bytes(r.prev.value) <= s->lease_events_bytes_max;
+        if (fits || (c->kind == COMMAND_LEASE && span_eq(r.path, c->lease.key))) {
+            add_event(s, &r, c->stamp_ns, NULL);
+        } else {
+            struct event *bare = event_new(r.action, r.index, r.path, SPAN(""));
+            bare->dir = r.node.dir;
+            keep_event(s, &r, c->stamp_ns, bare);
+        }
         n++;
     }
     return n > 0 ? n : 1;
@@ -206,7 +225,7 @@ static void apply_expire(struct state_machine *s, const struct command *c)
     }
     while (n < c->expire_max && (l = store_due_lease(s->store, s->clocks.lease_ns)) != NULL) {
         metric_count(&s->counters[COUNT_LEASE_EXPIRED], 1);
-        n += end_lease(s, l, V2_EXPIRE, c->stamp_ns);
+        n += end_lease(s, l, V2_EXPIRE, c);
     }
     trials_expire(store_trials(s->store), s->clocks.lease_ns);
 }
@@ -258,7 +277,7 @@ static void apply_lease(struct state_machine *s, const struct command *c, struct
         count_op(s, V2_CREATE, code == V2_OK);
     answer(p, &r);
     if (ends != NULL)
-        end_lease(s, ends, c->lease.verb == LEASE_END ? V2_DELETE : V2_EXPIRE, c->stamp_ns);
+        end_lease(s, ends, c->lease.verb == LEASE_END ? V2_DELETE : V2_EXPIRE, c);
     if (code == V2_OK)
         do_lease(s, c, p);
     if (p != NULL)

@@ -72,6 +72,7 @@ struct state_machine {
     uint64_t
         replayed_index; /* entries up to this one are from before the start: not logged again */
     _Atomic uint64_t counters[COUNT_N]; /* any thread reads, relaxed */
+    size_t lease_events_bytes_max;      /* that the end of leases may render at once */
     /* Applied and not published yet: */
     bool changed;
     size_t events_n, events_cap, events_bytes;

@@ -48,7 +48,8 @@ static void drop_block(struct history *y)
 void history_init(struct history *y, size_t events_max, size_t bytes_max)
 {
     CP_ASSERT(events_max >= 1);
-    *y = (struct history){.events_max = events_max, .bytes_max = bytes_max};
+    *y = (struct history){
+        .events_max = events_max, .bytes_max = bytes_max, .event_bytes_max = SIZE_MAX};
     pthread_mutex_init(&y->lock, NULL);
     begin_block(y);
 }
@@ -101,6 +102,10 @@ void history_add(struct history *y, uint64_t index, struct event *e)
     y->last = index;
     if (e == NULL || e->refresh)
         return;
+    if (e->json_len == 0 || size_of(e) > y->event_bytes_max) {
+        history_reset(y, index);
+        return;
+    }
     if (is_full(y))
         begin_block(y);
     event_block_add(history_newest(y), e);

@@ -1,10 +1,10 @@
 /* history: the newest events, for whoever continues in the past. Only events count, not indexes
  * without one; refreshes are none. It is bounded in events and in bytes, because one event can be
- * as large as a request. The newest event is kept whatever its size: a long poll that continues
- * with the next index must not fail because of one large value.
+ * as large as a request. The newest event may exceed that bound, because a long poll that continues
+ * with the next index should not fail for one large value. Only the memory limits its size.
  *
- * The events lie in blocks (data/store/event_list.h). The engine fills the newest block and alone reads
- * it; all others are full and never change, so any thread may read them. */
+ * The events lie in blocks (data/store/event_list.h). The engine fills the newest block and alone
+ * reads it; all others are full and never change, so any thread may read them. */
 #pragma once
 
 #include "data/store/event_list.h"
@@ -15,6 +15,7 @@
 
 struct history {
     size_t events_max, bytes_max; /* bytes_max 0: no bound */
+    size_t event_bytes_max;       /* a larger event clears the history, and is not kept */
     size_t events, bytes;         /* kept; bytes of their paths and JSON */
     size_t block_bytes;           /* of the newest block */
     uint64_t last;                /* newest index, with or without event */

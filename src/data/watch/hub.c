@@ -227,7 +227,7 @@ void hub_publish(struct hub *h, struct event *const *events, size_t n)
         if (h->watchers == 0)
             continue;
         /* The events of this publish are in memory anyway, but its slots are not. */
-        if (h->position - h->turn_position + slot_bytes > h->window_bytes)
+        if (h->position - h->turn_position + slot_bytes > h->window_bytes || e->json_len == 0)
             h->overflows = true;
         deliver(h, e);
         if (h->slot_bytes > slot_bytes && !h->overflows)
@@ -323,8 +323,9 @@ void hub_announce_trial(struct hub *h, struct span report)
 
 /* ---- the history */
 
-void hub_limit_history(struct hub *h, size_t bytes)
+void hub_limit_history(struct hub *h, size_t bytes, size_t event_bytes)
 {
+    h->history.event_bytes_max = event_bytes;
     history_limit(&h->history, bytes);
 }
 

@@ -24,8 +24,8 @@ typedef bool hub_existed(void *ctx, const struct event *e, struct span path);
  * and JSON (0: no bound), but always the newest one. EXISTED is called from hub_publish only; NULL:
  * nobody below a deleted directory is told. */
 struct hub *hub_new(size_t events, size_t bytes, hub_existed *existed, void *ctx);
-/* Changes BYTES. */
-void hub_limit_history(struct hub *h, size_t bytes);
+/* Changes BYTES. From now on, an event above EVENT_BYTES is not kept, even as the newest one. */
+void hub_limit_history(struct hub *h, size_t bytes, size_t event_bytes);
 /* Sets the size of the window. Until then there is no bound. */
 void hub_limit_window(struct hub *h, size_t bytes);
 /* Forgets the watchers that are left. */
@@ -33,7 +33,8 @@ void hub_free(struct hub *h);
 
 /* The events between two versions, in index order and all of them (refreshes too); shares them.
  * While it runs, EXISTED must be able to look into the version before: call it before
- * store_publish, or hold a pin taken before. Indexes that gave no event may lie between. */
+ * store_publish, or hold a pin taken before. Indexes that gave no event may lie between. An event
+ * without JSON leaves a gap in the feeds, and clears the history. */
 void hub_publish(struct hub *h, struct event *const *events, size_t n);
 /* Readers can see what was published: from now on hub_past gives it. */
 void hub_show(struct hub *h);

@@ -59,14 +59,14 @@ static struct api_request request_of(const struct request *k)
 }
 
 /* Gives the write to the engine. */
-static void propose(struct request *k, struct proposal *p, size_t echo_bytes)
+static void propose(struct request *k, struct proposal *p, size_t reserved_bytes)
 {
     struct worker *w = k->worker;
 
     request_drop_body(k);
     p->owner = k;
     p->done = engine_callback_written;
-    if (request_reserve_response(k, echo_bytes) && engine_propose(w->server->api->engine, &p)) {
+    if (request_reserve_response(k, reserved_bytes) && engine_propose(w->server->api->engine, &p)) {
         w->loop.awaited++;
         worker_gave(w);
         return;
@@ -141,7 +141,7 @@ static void act(struct request *k, struct api_result *r)
         reply_send(k, &r->reply);
         break;
     case API_PROPOSE:
-        propose(k, r->proposal, r->echo_bytes);
+        propose(k, r->proposal, r->reserved_bytes);
         break;
     case API_READ:
         confirm(k, r->read);
@@ -207,7 +207,14 @@ void answer_written(struct proposal *p)
 
     k->worker->loop.awaited--;
     api_write_reply(&p, &r);
-    reply_send(k, &r);
+    if (r.pieces == NULL) {
+        reply_send(k, &r);
+        return;
+    }
+    (void)request_count_bytes(k, r.pieces_bytes); /* a write is answered even without room */
+    k->listing = r.pieces;
+    r.pieces = NULL;
+    reply_stream(k, &r);
 }
 
 void answer_confirmed(struct quorum_read *read)

@@ -111,17 +111,21 @@ static void report_stuck(const struct client_watch *s)
              LOG_S("do", "find the client that does not read its watch; it was disconnected"));
 }
 
+static bool has_just_stalled(const struct client_watch *s)
+{
+    return s->worker->loop.now_s - s->client->conn.moved_s <= STALLED_S;
+}
+
 /* A client that has only just stalled may be a fast one, so it gets more room. */
 static bool may_stay_stalled(struct client_watch *s)
 {
     struct worker *w = s->worker;
-    bool has_just_stalled = w->loop.now_s - s->client->conn.moved_s <= STALLED_S;
     size_t own_bytes = unsent_bytes(s);
     size_t all_bytes = watch_memory_count_stalled(&s->memory, w, own_bytes);
 
     if (own_bytes == 0)
         return true;
-    if (has_just_stalled)
+    if (has_just_stalled(s))
         return all_bytes - own_bytes <= memory_share(w->server->conf.memory, SHARE_HELD);
     return all_bytes <= memory_share(w->server->conf.memory, SHARE_WATCHERS);
 }
@@ -129,6 +133,10 @@ static bool may_stay_stalled(struct client_watch *s)
 static void look_at_stall(struct client_watch *s)
 {
     watch_memory_count_state(&s->memory, s->worker, 0); /* others must not wait for it */
+    /* The last transaction may exceed the watchers' share, but it must not keep out the next. */
+    if (s->stream.phase == WATCH_LIVE && watch_stream_has_unread(&s->stream) &&
+        !has_just_stalled(s) && memory_is_short(s->worker->server->conf.memory))
+        fall_back(s);
     if (may_stay_stalled(s))
         return;
     if (s->stream.phase == WATCH_LIVE && s->stream.queue.n > 0) {

@@ -52,6 +52,15 @@ void request_drop_body(struct request *k)
     buf_fini(&k->body);
 }
 
+/* Whenever its buffer grows, a body must leave room for a decoded copy. */
+static bool has_room_for(struct request *k, size_t more_bytes)
+{
+    size_t bytes = k->body.len + more_bytes;
+
+    return request_count_bytes(k, bytes) &&
+           (bytes <= k->body.cap || memory_has_room(k->worker->server->conf.memory, 2 * bytes));
+}
+
 void request_add_body(struct request *k, struct span bytes)
 {
     if (k->method != V2_M_PUT && k->method != V2_M_POST && k->method != V2_M_PATCH)
@@ -59,7 +68,7 @@ void request_add_body(struct request *k, struct span bytes)
     if (k->conn->body_bytes > LIMIT_FORM_BYTES)
         k->too_large = true;
     else if (!k->crowded_out)
-        k->crowded_out = !request_count_bytes(k, k->body.len + bytes.len);
+        k->crowded_out = !has_room_for(k, bytes.len);
     if (k->too_large || k->crowded_out) {
         request_drop_body(k);
         (void)request_count_bytes(k, 0);

@@ -173,7 +173,8 @@ static void on_mail(struct httpd_worker *worker, struct mail *first)
 /* Closes C if its response keeps a version of the tree. */
 static bool cut_pinned(struct client *c)
 {
-    if (c->request != NULL && c->request->listing != NULL) {
+    if (c->request != NULL && c->request->listing != NULL &&
+        api_listing_is_pinned(c->request->listing)) {
         api_listing_free(c->request->listing);
         c->request->listing = NULL;
     } else if (c->watch == NULL || c->watch->stream.pin == NULL) {

@@ -89,7 +89,7 @@ def test_copies_of_a_large_value():
             with crowd(m, [request] * 60, body=body) as statuses:
                 assert set(statuses) <= {0, 200, 412, 503}, (request, statuses)
                 assert m.get("/d/z") == "x"
-        response = m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/not"}] + [read] * 30})
+        response = m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/not"}] + [read] * 60})
         assert (response.status, response.json["errorCode"]) == (507, 606) and m.node("/not") is None
         for request in ("POST", "/v2/txn", {"then": [read]}), ("GET", "/v2/watch?tree=/d&timeout=0"), ("GET", "/v2/keys/d"):
             wait_for(lambda request=request: LARGE in m.try_ask(*request).text, "no room again")

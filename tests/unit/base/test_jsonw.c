@@ -124,6 +124,7 @@ TEST(strings_as_a_slow_writer)
         jsonw_str(&got, span_make(text, n));
         slow_str(&want, span_make(text, n));
         ck_assert_span_eq(buf_as_span(&got), buf_as_span(&want), "random text");
+        ck_assert_uint_eq(jsonw_str_bytes(span_make(text, n)), want.len);
     }
     buf_fini(&got);
     buf_fini(&want);

@@ -219,6 +219,20 @@ struct memory_shortage member_reports_least_room(const struct member_reports *re
     return least;
 }
 
+uint64_t member_reports_least_free_bytes(const struct member_reports *reports)
+{
+    uint64_t least = UINT64_MAX;
+    for (unsigned i = 0; i < reports->n; i++) {
+        const struct known_peer *peer = &reports->peers[i];
+        const struct member_report *r = &peer->report;
+        if (peer->has_report && r->memory_bytes != REPORT_UNKNOWN &&
+            reach_of(peer, reports->env->now_ms) == MEMBER_UP)
+            least = num_min(least,
+                            num_excess(memory_ceiling_of(r->memory_limit_bytes), r->memory_bytes));
+    }
+    return least;
+}
+
 bool member_reports_have_quorum(struct member_reports *reports, uint64_t leader)
 {
     const struct consensus_members *all = &reports->configuration;

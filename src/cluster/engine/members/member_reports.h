@@ -70,6 +70,8 @@ bool member_reports_understood(struct member_reports *reports, uint64_t id);
 /* The member with the least room beside DATA_BYTES, of this one and those that have reported. */
 struct memory_shortage member_reports_least_room(const struct member_reports *reports,
                                                  uint64_t data_bytes);
+/* How far the fullest peer that is up was below its memory ceiling, or UINT64_MAX without one. */
+uint64_t member_reports_least_free_bytes(const struct member_reports *reports);
 
 /* Any thread. False once the streams of LEADER, or of half the voters, have closed. */
 bool member_reports_have_quorum(struct member_reports *reports, uint64_t leader);

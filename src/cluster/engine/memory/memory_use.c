@@ -23,12 +23,17 @@ void memory_use_divide(struct memory_use *use)
     atomic_store_explicit(&budget->spare_bytes, memory_spare(budget->limit_bytes, data_bytes),
                           memory_order_relaxed);
 
-    /* Snapshots carry the events, so they have to fit into the smallest member. */
     uint64_t least_bytes = member_reports_least_room(use->reports, data_bytes).memory_limit_bytes;
-    uint64_t event_bytes = memory_spare(least_bytes, data_bytes) / SHARE_EVENTS;
-    if (use->conf->history_bytes != 0)
-        event_bytes = num_min(event_bytes, use->conf->history_bytes);
-    hub_limit_history(use->state->hub, event_bytes);
+    uint64_t least_spare_bytes = memory_spare(least_bytes, data_bytes);
+    atomic_store(&budget->least_limit_bytes, least_bytes);
+    atomic_store(&budget->least_spare_bytes, least_spare_bytes);
+    atomic_store(&budget->peers_free_bytes, member_reports_least_free_bytes(use->reports));
+
+    /* Snapshots carry the events, so they have to fit into the smallest member. */
+    uint64_t event_bytes = least_spare_bytes / SHARE_EVENTS, wanted = use->conf->history_bytes;
+    hub_limit_history(use->state->hub, wanted != 0 ? num_min(event_bytes, wanted) : event_bytes,
+                      event_bytes);
+    use->state->lease_events_bytes_max = memory_share(budget, SHARE_HELD);
     hub_limit_window(use->state->hub, memory_share(budget, SHARE_WATCHERS));
 }
 

@@ -19,6 +19,7 @@ struct rollback_op {
 struct rollback_steps {
     struct buf key;
     uint64_t to;
+    uint64_t step_memory_bytes; /* the most that applying one step may need, or 0 for no limit */
     /* The operations in their order, up to the first one that could not be kept. */
     struct buf ops;
     size_t bytes_max;

@@ -223,6 +223,12 @@ bool api_listing_more(struct api_listing *l, struct buf *b, size_t max)
     return l->left > 0;
 }
 
+bool api_listing_is_pinned(const struct api_listing *l)
+{
+    (void)l;
+    return true;
+}
+
 void api_listing_free(struct api_listing *l)
 {
     atomic_fetch_sub(&listings, 1);
