@@ -220,7 +220,7 @@ static void leave(struct exchange *x)
     call_fini(&x->call);
     if (x->answer.stage == ANSWER_BEGUN)
         answer_end(&x->answer, false);
-    else if (x->conn.worker->draining)
+    else if (x->conn.worker->draining && x->head.is_watch) /* a write may have been done */
         page_message(x, 503, "httpproxy: the proxy stops");
     else
         httpd_close(&x->conn);
