@@ -10,7 +10,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define LACKED_KEY_BYTES 128 /* a head has little room */
+/* A head has little room. Clients recognize a key that was cut by this length. */
+#define LACKED_KEY_BYTES 128
 
 void api_reply_fini(struct api_reply *r)
 {
