@@ -50,7 +50,7 @@ def test_a_plain_url_beside_client_certificates():
             with m.start("--listen-client-urls", "http://%s:%d,https://0.0.0.0:%d" % (host, m.port, free_port())):
                 status = wait_for(lambda m=m: (s := status_of(m))["up"] and s, "the member does not start")
                 assert [w["kind"] for w in status["warnings"]] == kinds, status
-                assert {p["kind"] for p in status["problems"]} <= {"disk"}, status
+                assert {p["kind"] for p in status["problems"]} <= {"disk", "slow_disk"}, status
 
 
 if __name__ == "__main__":

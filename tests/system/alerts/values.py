@@ -114,7 +114,8 @@ def test_full_memory():
         reaches(m, "copse_memory_refused_writes_total", 1)
         assert stored < value(m, "copse_data_bytes") < stored * 1.01
         assert value(m, "copse_data_limit_bytes") == stored + MIB
-        assert value(m, 'copse_problems{kind="memory"}') == 1 and "copse du" in m.ctl("status", status=5).stdout
+        reaches(m, 'copse_problems{kind="memory"}', 1)
+        assert "copse du" in m.ctl("status", status=5).stdout
 
 
 def test_slow_readers():

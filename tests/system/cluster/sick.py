@@ -34,6 +34,12 @@ def is_listed(row, cell):
     return any(re.fullmatch(rows, row) and re.fullmatch(cells, cell) for rows, cells, _ in NOT_MET)
 
 
+def is_data_fault(cell, failure):
+    """A busy machine may delay a write, but is no excuse for losing it. Nor for doubling it, unless the client repeats writes."""
+    counts = re.search(r"(\d+) doubled, (\d+) lost", failure or "")
+    return counts and (counts[2] != "0" or not re.search("etcdctl|python-etcd", cell))
+
+
 def try_row(row, is_etcd):
     """Returns the cells, or None if the row has not come to its end, and the logs."""
     patroni = pathlib.Path(shutil.which("patroni")).parents[1] / "lib/python3/dist-packages"  # it may be unpacked only
@@ -51,6 +57,7 @@ def case_of(row, options, results):
         for _ in range(options.tries):
             latest, logs = try_row(row, options.etcd)
             for cell, failure in (latest or {}).items():
+                assert options.etcd or not is_data_fault(cell, failure), "%s: %s\n%s" % (cell, failure, logs)
                 cells[cell] = cells.get(cell, failure) and failure
             unexpected = [cell for cell in cells if cells[cell] and not is_listed(row, cell)]
             if cells and not (any(cells.values()) if options.all else unexpected):
