@@ -246,6 +246,22 @@ TEST(history_ends)
     end_scene(h);
 }
 
+TEST(an_event_beyond_the_memory_reaches_watchers_but_is_not_kept)
+{
+    struct hub *h = hub_new(10, 0, NULL, NULL);
+    struct ear live = ear_on("/", true, true, 0);
+    subscribe(h, &live);
+    hub_limit_history(h, 1, strlen("/a{}\n"));
+    publish(h, V2_SET, 1, "/a", false);
+    ck_assert_uint_eq(hub_oldest(h), 1);
+    publish(h, V2_SET, 2, "/ab", false);
+    ck_assert_uint_eq(hub_oldest(h), 3);
+    publish(h, V2_SET, 3, "/a", false);
+    ck_assert_uint_eq(hub_oldest(h), 3);
+    ck_assert_uint_eq(live.n, 3);
+    end_scene(h);
+}
+
 /* Made, deleted with its directory and made again within one publish: the version before knows
  * nothing of it. */
 TEST(born_and_dead_in_one_publish)
