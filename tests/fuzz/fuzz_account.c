@@ -5,10 +5,10 @@
 #include "api/accounts/account_render.h"
 #include "base/json/gojson.h"
 #include "base/json/jsonw.h"
+#include "base/proto/limits.h"
 #include "data/codec/command.h"
 #include "data/codec/lines.h"
 #include "fuzz.h"
-#include "base/proto/limits.h"
 
 static void check_json(struct buf *b)
 {
@@ -23,8 +23,10 @@ static void show_all(const struct accounts *a)
     struct buf b = {0};
     for (uint32_t i = 0; a != NULL && i < a->n_users; i++) {
         struct span missing = {0};
-        account_render_whole_user(&b, a, a->users[i], &missing);
-        check_json(&b);
+        struct api_reply reply = {0};
+        CP_ASSERT(account_render_whole_user(&reply, NULL, a, a->users[i], &missing));
+        check_json(&reply.body);
+        api_reply_fini(&reply);
         account_render_user(&b, a->users[i]->name, a->users[i]->roles);
         check_json(&b);
     }

@@ -52,21 +52,28 @@ bool account_render_role_named(struct buf *b, const struct accounts *a, struct s
     return true;
 }
 
-void account_render_whole_user(struct buf *b, const struct accounts *a, const struct user *u,
-                               struct span *missing)
+bool account_render_whole_user(struct api_reply *reply, struct memory_budget *budget,
+                               const struct accounts *a, const struct user *u, struct span *missing)
 {
     bool implied;
     struct texts roles = user_roles(u, &implied);
-    struct buf list = {0};
-    for (struct span name; texts_next(&roles, &name);)
-        if (!account_render_role_named(&list, a, name) && missing->ptr == NULL)
-            *missing = name;
-    if (implied)
-        (void)account_render_role_named(&list, a, ACCOUNT_ROOT);
+    struct buf *b = &reply->body;
     buf_lit(b, "{\"user\":");
     jsonw_str(b, u->name);
-    if (list.len > 0)
-        buf_printf(b, ",\"roles\":[%s]", buf_cstr(&list));
+    size_t without_roles = b->len;
+    buf_lit(b, ",\"roles\":[");
+    for (struct span name; texts_next(&roles, &name);) {
+        if (!account_render_role_named(b, a, name) && missing->ptr == NULL)
+            *missing = name;
+        if (!api_reply_fits(reply, budget, 0))
+            return false;
+    }
+    if (implied)
+        (void)account_render_role_named(b, a, ACCOUNT_ROOT);
+    if (b->ptr[b->len - 1] == '[')
+        b->len = without_roles;
+    else
+        buf_char(b, ']');
     buf_char(b, '}');
-    buf_fini(&list);
+    return api_reply_fits(reply, budget, 0);
 }

@@ -51,12 +51,8 @@ static void list_users(const struct api_call *call, struct api_reply *reply)
     for (uint32_t i = 0; a != NULL && i < a->n_users; i++) {
         struct span missing = {0};
         buf_char(b, i > 0 ? ',' : '[');
-        account_render_whole_user(b, a, a->users[i], &missing);
-        if (b->len > memory_hold_most(call->api->memory)) { /* each user repeats its roles */
-            api_reply_fini(reply);
-            api_no_room(reply, true);
+        if (!account_render_whole_user(reply, call->api->memory, a, a->users[i], &missing))
             return;
-        }
     }
     buf_span(b, a != NULL && a->n_users > 0 ? SPAN("]}\n") : SPAN("null}\n"));
 }
@@ -70,10 +66,11 @@ static void show_user(const struct api_call *call, struct span name, struct api_
         say(reply, 404, "auth: User ", name, " does not exist.");
     } else {
         begin_json(reply);
-        account_render_whole_user(&reply->body, a, u, &missing);
+        if (!account_render_whole_user(reply, call->api->memory, a, u, &missing))
+            return;
         buf_char(&reply->body, '\n');
         if (missing.ptr != NULL) { /* quirk: one of its roles is gone (auth-users) */
-            buf_clear(&reply->body);
+            api_reply_fini(reply);
             say(reply, 404, "auth: Role ", missing, " does not exist.");
         }
     }
@@ -83,14 +80,19 @@ static void list_roles(const struct api_call *call, struct api_reply *reply)
 {
     const struct accounts *a = accounts_of(call);
     struct buf *b = &reply->body;
-    uint32_t i = 0, n = a != NULL ? a->n_roles : 0;
+    uint32_t root_at = 0, n = a != NULL ? a->n_roles : 0;
+    while (root_at < n && span_cmp(a->roles[root_at]->name, ACCOUNT_ROOT) <= 0)
+        root_at++;
     begin_json(reply);
     buf_lit(b, "{\"roles\":[");
-    for (; i < n && span_cmp(a->roles[i]->name, ACCOUNT_ROOT) <= 0; i++)
-        (void)account_render_role_named(b, a, a->roles[i]->name);
-    (void)account_render_role_named(b, a, ACCOUNT_ROOT); /* it is not stored */
-    for (; i < n; i++)
-        (void)account_render_role_named(b, a, a->roles[i]->name);
+    for (uint32_t i = 0; i <= n; i++) {
+        if (i == root_at)
+            (void)account_render_role_named(b, a, ACCOUNT_ROOT); /* it is not stored */
+        if (i < n)
+            (void)account_render_role_named(b, a, a->roles[i]->name);
+        if (!api_reply_fits(reply, call->api->memory, 0))
+            return;
+    }
     buf_lit(b, "]}\n");
 }
 

@@ -101,14 +101,6 @@ bool api_refuse_loading(const struct api_call *call, struct api_result *out)
     return loading;
 }
 
-void api_no_room(struct api_reply *out, bool for_good)
-{
-    if (for_good)
-        api_error(out, V2_NO_MEMORY, SPAN("ask for less at a time, or raise --max-memory"), 0);
-    else
-        api_try_later(out, "etcdserver: too many requests");
-}
-
 enum api_counted api_counted_as(enum v2_method method)
 {
     static const enum api_counted as[] = {

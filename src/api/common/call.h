@@ -75,8 +75,5 @@ bool api_refuse_long_key(const struct api_call *call, struct api_result *out);
 /* The view has no tree, because the member is replacing it by a snapshot. */
 bool api_refuse_loading(const struct api_call *call, struct api_result *out);
 
-/* Refuses a request that finds no memory for its response: for now, or `for_good`. */
-void api_no_room(struct api_reply *out, bool for_good);
-
 /* For the metrics of requests that read or write keys. */
 enum api_counted api_counted_as(enum v2_method method);

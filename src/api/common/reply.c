@@ -18,6 +18,7 @@ void api_reply_fini(struct api_reply *r)
     buf_fini(&r->location);
     buf_fini(&r->headers);
     buf_fini(&r->body);
+    memory_release(&r->memory);
     event_unref(r->event);
     blob_unref(r->shared);
     if (r->pieces != NULL)
@@ -109,6 +110,25 @@ void api_try_later(struct api_reply *out, const char *cause)
     api_error(out, V2_RAFT_INTERNAL, span_of(cause), 0);
     out->status = 503;
     out->retry_after = true;
+}
+
+void api_no_room(struct api_reply *out, bool for_good)
+{
+    if (for_good)
+        api_error(out, V2_NO_MEMORY, SPAN("ask for less at a time, or raise --max-memory"), 0);
+    else
+        api_try_later(out, "etcdserver: too many requests");
+}
+
+bool api_reply_fits(struct api_reply *out, struct memory_budget *budget, size_t other_bytes)
+{
+    bool for_good = out->body.len > memory_hold_most(budget);
+    out->memory.budget = budget;
+    if (!for_good && memory_hold(&out->memory, out->body.len + other_bytes))
+        return true;
+    api_reply_fini(out);
+    api_no_room(out, for_good);
+    return false;
 }
 
 void api_success(struct api_reply *out, uint64_t etcd_index, uint64_t raft_index,

@@ -20,6 +20,12 @@ void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const 
 void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask);
 /* Replaces `out` by error 300 with status 503 and Retry-After. */
 void api_try_later(struct api_reply *out, const char *cause);
+/* Refuses a request that finds no memory for its response: for now, or `for_good`. */
+void api_no_room(struct api_reply *out, bool for_good);
+/* Call it after each item of a list that can grow with the data. It counts the body until it is
+ * sent, and `other_bytes` with it. If there is no room, it replaces `out` by a refusal, and returns
+ * false. */
+bool api_reply_fits(struct api_reply *out, struct memory_budget *budget, size_t other_bytes);
 /* The head of a JSON reply with status 200. */
 void api_success(struct api_reply *out, uint64_t etcd_index, uint64_t raft_index,
                  uint64_t raft_term);

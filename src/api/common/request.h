@@ -4,6 +4,7 @@
 
 #include "base/blob.h"
 #include "base/buf.h"
+#include "base/memory_budget.h"
 #include "base/proto/v2.h"
 #include "base/span.h"
 #include "data/store/event.h"
@@ -84,6 +85,8 @@ struct api_reply {
     struct event **results;
     unsigned n_results;
     struct span fixed; /* static bytes */
+
+    struct memory_hold memory; /* see api_reply_fits */
 };
 
 void api_reply_fini(struct api_reply *r);

@@ -1,5 +1,6 @@
 #include "api/common/shared_past.h"
 
+#include "api/common/reply.h"
 #include "base/list.h"
 #include "base/mem.h"
 

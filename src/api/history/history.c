@@ -30,8 +30,11 @@ static void list(const struct api_call *call, const struct history_request *h,
     for (unsigned i = 0; i < n; i++) {
         api_json_comma(b);
         render_past_rule(b, past->rules[first + i], api_may(call, &root_only));
+        if (!api_reply_fits(&out->reply, call->api->memory, 0))
+            return;
     }
 
+    out->reply.memory.budget = call->api->memory;
     const struct render_past_scope scope = {
         .before = h->before > 0 ? h->before : UINT64_MAX,
         .limit = h->limit,
@@ -39,10 +42,14 @@ static void list(const struct api_call *call, const struct history_request *h,
         .hidden = h->hidden,
         .keys = h->keys,
         .users = call->view->caller.kind != CALLER_GUEST,
+        .memory = &out->reply.memory,
     };
     buf_lit(b, "],\"changes\":");
     bool more = render_past_changes(b, v, h->key, &scope);
-    buf_printf(b, ",\"more\":%s}\n", more ? "true" : "false");
+    if (b->len == 0)
+        api_no_room(&out->reply, false);
+    else
+        buf_printf(b, ",\"more\":%s}\n", more ? "true" : "false");
 }
 
 /* ---- rules ---- */

@@ -52,8 +52,8 @@ static void add_change(struct buf *b, const struct version *v, const struct txn_
 
 /* Counts what this request does. A dry run counts all steps, and its `remaining` tells clients
  * whether the rollback is too large without `partial`. */
-static void add_plan(struct buf *b, const struct version *v, const struct history_request *h,
-                     const struct rollback *plan)
+static bool add_plan(struct buf *b, struct memory_hold *memory, const struct version *v,
+                     const struct history_request *h, const struct rollback *plan)
 {
     const struct txn_list *ops = &plan->txn.then;
     uint64_t all = plan->written + plan->deleted;
@@ -74,25 +74,43 @@ static void add_plan(struct buf *b, const struct version *v, const struct histor
         api_json_comma(b);
         add_change(b, v, shown < ops->n ? &ops->op[shown] : &plan->later.op[shown - ops->n],
                    !h->keys);
+        if (memory != NULL && !memory_hold(memory, b->len))
+            return false;
     }
     buf_printf(b, "],\"more\":%s", shown < counted ? "true" : "false");
+    return true;
 }
 
-/* Everything but the resulting index, which end_body adds. */
-static void begin_body(struct buf *b, const struct version *v, const struct history_request *h,
-                       const struct rollback_change *r)
+/* Everything but the resulting index, which end_body adds. Returns false if MEMORY, which may be
+ * NULL, cannot hold it. */
+static bool begin_body(struct buf *b, struct memory_hold *memory, const struct version *v,
+                       const struct history_request *h, const struct rollback_change *r)
 {
     buf_char(b, '{');
     if (h->rollback != HISTORY_UNDO_CHANGE)
         buf_printf(b, "\"to\":%" PRIu64 ",", r->before);
     if (h->rollback != HISTORY_GO_BACK)
         buf_printf(b, "\"undone\":%" PRIu64 ",", r->undone);
-    add_plan(b, v, h, &r->plan);
+    return add_plan(b, memory, v, h, &r->plan);
 }
 
 static void end_body(struct api_reply *out)
 {
     buf_printf(&out->body, ",\"index\":%" PRIu64 "}\n", out->etcd_index);
+}
+
+static void show_plan(const struct api_call *call, const struct history_request *h,
+                      const struct rollback_change *r, struct api_reply *out)
+{
+    const struct version *v = view_version(call->view);
+    api_success(out, version_index(v), call->view->raft_index, call->view->raft_term);
+    out->memory.budget = call->api->memory;
+    if (!begin_body(&out->body, &out->memory, v, h, r)) {
+        api_no_room(out, false);
+        return;
+    }
+    end_body(out);
+    out->results = mem_alloc(0); /* an empty list: no line in the audit log */
 }
 
 /* ---- the transaction ---- */
@@ -282,14 +300,11 @@ void history_rollback(const struct api_call *call, const struct history_request 
         if (r.n_conflicts > 0)
             add_conflicts(&out->reply.body, call, &r);
     } else if (h->dry_run || r.plan.txn.then.n == 0) {
-        api_success(&out->reply, version_index(v), call->view->raft_index, call->view->raft_term);
-        begin_body(&out->reply.body, v, h, &r);
-        end_body(&out->reply);
-        out->reply.results = mem_alloc(0); /* an empty list: no line in the audit log */
+        show_plan(call, h, &r, &out->reply);
     } else if (add_fence(call, buf_as_span(&h->fence), &r.plan.txn, out)) {
         struct api_write *write = api_propose_txn(call, &r.plan.txn, reply, out);
         if (write != NULL)
-            begin_body(&write->text, v, h, &r);
+            (void)begin_body(&write->text, NULL, v, h, &r);
         else if (out->reply.status == 507 && !is_step(h))
             advise_steps(&out->reply, h);
     }

@@ -35,10 +35,7 @@ static void free_taken(struct api_taken *t)
 static void take_list(struct quorum_read *r)
 {
     struct taken_leases *l = CP_CONTAINER_OF(r->reader, struct taken_leases, taken);
-    engine_leases(l->engine, &l->list);
-    l->has_room = memory_hold(&l->memory, l->list.bytes.len);
-    if (!l->has_room)
-        lease_list_fini(&l->list);
+    l->has_room = engine_leases(l->engine, &l->memory, &l->list);
 }
 
 /* The tree does not have them. */
@@ -93,6 +90,9 @@ static void show_list(const struct api_call *call, struct api_result *out)
         api_no_room(&out->reply, false);
         return;
     }
+    /* The list and the body share one hold, because only one may exceed the share. */
+    out->reply.memory = l->memory;
+    l->memory.bytes = 0;
     lease_list_sort(&l->list);
     buf_lit(b, "{\"leases\":[");
     for (uint32_t i = 0; i < l->list.n; i++) {
@@ -101,6 +101,8 @@ static void show_list(const struct api_call *call, struct api_result *out)
             continue;
         api_json_comma(b);
         add_lease(b, &lease, call);
+        if (!api_reply_fits(&out->reply, call->api->memory, l->list.bytes.len))
+            return;
     }
     buf_lit(b, "]}\n");
     out->reply.status = 200;

@@ -57,8 +57,11 @@ void trial_view_name(const struct api_call *call, const struct trial_record *r, 
 
 /* ---- the list ---- */
 
-static void add_trial(struct buf *b, const struct api_call *call, const struct trial_record *r)
+/* Returns false as api_reply_fits does. */
+static bool add_trial(struct api_reply *reply, const struct api_call *call,
+                      const struct trial_record *r)
 {
+    struct buf *b = &reply->body;
     struct span machines = trial_record_part(r, TRIAL_MACHINES);
     struct txn t;
 
@@ -80,8 +83,11 @@ static void add_trial(struct buf *b, const struct api_call *call, const struct t
             continue;
         api_json_comma(b);
         jsonw_str(b, report);
+        if (!api_reply_fits(reply, call->api->memory, 0))
+            return false;
     }
     buf_lit(b, "]}");
+    return true;
 }
 
 void trial_view_list(const struct api_call *call, const struct trial_list *trials,
@@ -94,8 +100,9 @@ void trial_view_list(const struct api_call *call, const struct trial_list *trial
     for (unsigned i = 0; i < trials->table.n; i++) {
         const struct trial_record *r = &trials->table.records[i];
 
-        if (trials->is_live[i] && may_see(call, trial_record_part(r, TRIAL_KEY)))
-            add_trial(b, call, r);
+        if (trials->is_live[i] && may_see(call, trial_record_part(r, TRIAL_KEY)) &&
+            !add_trial(&out->reply, call, r))
+            return;
     }
     buf_lit(b, "]}\n");
 }
@@ -193,7 +200,8 @@ static void add_value(struct buf *b, struct span value)
     buf_char(b, '"');
 }
 
-/* Shows what `op` does to `key`. Returns false, with a refusal, if the caller may not know. */
+/* Shows what `op` does to `key`. Returns false, with a refusal, if the caller may not know, or if
+ * there is no room. */
 static bool add_operation(const struct api_call *call, const struct store_op *op, struct span key,
                           struct api_result *out)
 {
@@ -202,7 +210,7 @@ static bool add_operation(const struct api_call *call, const struct store_op *op
     const struct grant_ask read = {.need = GRANT_READ, .key = key};
 
     if (has_value ? !api_may(call, &read) : !may_see(call, key)) {
-        buf_clear(b);
+        api_reply_fini(&out->reply);
         return api_admit(call, &read, out);
     }
     api_json_comma(b);
@@ -213,7 +221,7 @@ static bool add_operation(const struct api_call *call, const struct store_op *op
     else
         buf_printf(b, ",\"%s\":true", op->verb == OP_DELETE ? "recursive" : "dir");
     buf_char(b, '}');
-    return true;
+    return api_reply_fits(&out->reply, call->api->memory, 0);
 }
 
 /* The deletion of a directory above an asked key is shown as the deletion of that key. */

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/blob.h"
+#include "base/memory_budget.h"
 #include "cluster/engine/common/conf.h"
 #include "cluster/engine/common/mail.h"
 #include "data/codec/render.h"
@@ -61,8 +62,9 @@ struct engine_dump {
 /* Engine thread, in confirmed() of a quorum read: gives OUT. False: too many versions are pinned
  * for long, or the state is about to be replaced. */
 bool engine_dump(struct engine *e, struct engine_dump *out) CP_MUST_CHECK;
-/* The same for the leases of now: gives OUT. */
-void engine_leases(struct engine *e, struct lease_list *out);
+/* The same for the leases. Returns false if MEMORY cannot hold their copy. */
+bool engine_leases(struct engine *e, struct memory_hold *memory,
+                   struct lease_list *out) CP_MUST_CHECK;
 /* The same for the trials. False: the state is about to be replaced. */
 bool engine_trials(struct engine *e, struct trial_list *out) CP_MUST_CHECK;
 /* Call this after engine_propose, engine_watch or engine_read, which do not wake the engine. It may

@@ -125,9 +125,13 @@ bool engine_dump(struct engine *e, struct engine_dump *out)
     return out->dump != NULL;
 }
 
-void engine_leases(struct engine *e, struct lease_list *out)
+bool engine_leases(struct engine *e, struct memory_hold *memory, struct lease_list *out)
 {
-    lease_list_take(out, store_leases(e->state.store));
+    const struct lease_table *leases = store_leases(e->state.store);
+    if (!memory_hold(memory, leases->bytes))
+        return false;
+    lease_list_take(out, leases);
+    return true;
 }
 
 bool engine_trials(struct engine *e, struct trial_list *out)

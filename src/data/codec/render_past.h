@@ -1,6 +1,7 @@
 /* render_past: rules and kept changes as the JSON of /v2/history. */
 #pragma once
 
+#include "base/memory_budget.h"
 #include "data/store/history/past_list.h"
 
 /* Appends {"key":…,"age":…,"bytes":…,"used":…,"oldest":…}. */
@@ -13,6 +14,8 @@ struct render_past_scope {
     bool hidden;      /* also names below the key that begin with _ */
     bool keys;        /* no values */
     bool users;
+    /* Counts the whole buffer, unless it is NULL. Without room, the buffer is emptied. */
+    struct memory_hold *memory;
 };
 
 /* Appends one change, with the values and the user that SCOPE allows. */

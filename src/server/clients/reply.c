@@ -202,6 +202,8 @@ static void send_whole(struct request *k, struct api_reply *r, size_t chunk_abov
     struct httpd_response head = begin(k, r);
     struct httpd_bytes body = take_body(r);
 
+    k->piece = r->memory;
+    r->memory.bytes = 0;
     head.chunked =
         body.span.len > chunk_above && r->type != API_TYPE_VALUE && r->type < API_TYPE_PAGE;
     httpd_respond(k->conn, &head, body);

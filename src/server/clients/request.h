@@ -34,7 +34,7 @@ struct request {
     bool too_large;
     bool crowded_out;     /* its body found no room */
     size_t counted_bytes; /* in bodies of the server: first of the request, then of the reply */
-    bool has_overdrawn; /* it has set the server's `overdrawn` */
+    bool has_overdrawn;   /* it has set the server's `overdrawn` */
 
     enum api_counted counted;
     int status;        /* of the reply that is on its way; 0: none yet */
@@ -43,7 +43,7 @@ struct request {
     struct secret *secret;       /* what the guard checks, or has checked */
     struct quorum_read *read;    /* while the engine has it */
     struct api_listing *listing; /* gives the rest of the reply */
-    struct memory_hold piece;    /* what it gave last */
+    struct memory_hold piece;    /* what it gave last, or a whole list */
 };
 
 static inline struct client *client_of(struct httpd_conn *conn)
@@ -62,8 +62,8 @@ void request_add_body(struct request *k, struct span bytes);
 void request_drop_body(struct request *k);
 /* From now on K keeps BYTES. False: all clients together have more than there is room for. */
 bool request_count_bytes(struct request *k, size_t bytes);
-/* Counts the response of a write beforehand, because a write that is done cannot be refused. Returns
- * false if there is no room. One write is always possible, whatever readers keep. */
+/* Counts the response of a write beforehand, because a write that is done cannot be refused.
+ * Returns false if there is no room. One write is always possible, whatever readers keep. */
 bool request_reserve_response(struct request *k, size_t bytes);
 /* The user that the client's certificate names; ptr NULL: none, or it does not count. */
 struct span request_cert_user(const struct request *k);

@@ -246,9 +246,10 @@ bool engine_dump(struct engine *e, struct engine_dump *out)
     return true;
 }
 
-void engine_leases(struct engine *e, struct lease_list *out)
+bool engine_leases(struct engine *e, struct memory_hold *memory, struct lease_list *out)
 {
     lease_list_take(out, store_leases(e->store));
+    return memory_hold(memory, out->bytes.len);
 }
 
 bool engine_trials(struct engine *e, struct trial_list *out)
