@@ -110,6 +110,29 @@ static void show_role(const struct api_call *call, struct span name, struct api_
 
 static api_write_replier accounts_reply;
 
+/* The size of LIST after GRANT. Other grants may be applied first, so assume that they fill the
+ * list with similar entries. */
+static size_t list_bytes(struct texts list, struct texts grant)
+{
+    return list.packed.len + (grant.n > 0 ? grant.packed.len / grant.n * LIMIT_ACCOUNT_LIST : 0);
+}
+
+/* A change keeps its own table of all accounts until it is answered, and also its user or role,
+ * which the response repeats. */
+static size_t result_bytes(const struct accounts *a, const struct account_op *op)
+{
+    size_t table_bytes = a != NULL ? (a->n_users + a->n_roles) * sizeof(struct user *) : 0;
+    const struct user *u = op->verb == ACCOUNT_PUT_USER ? accounts_user(a, op->name) : NULL;
+    const struct role *r = op->verb == ACCOUNT_PUT_ROLE ? accounts_role(a, op->name) : NULL;
+    size_t bytes = 0;
+    if (u != NULL)
+        bytes = list_bytes(u->roles, op->list[USER_GRANT]);
+    else if (r != NULL)
+        bytes = list_bytes(r->read, op->list[ROLE_GRANT_READ]) +
+                list_bytes(r->write, op->list[ROLE_GRANT_WRITE]);
+    return table_bytes + 2 * bytes;
+}
+
 static void propose(const struct api_call *call, const struct account_op *op,
                     struct api_result *out)
 {
@@ -117,6 +140,7 @@ static void propose(const struct api_call *call, const struct account_op *op,
     struct api_write *write = api_propose(call, &c, accounts_reply, out);
     if (write == NULL)
         return;
+    out->reserved_bytes = result_bytes(accounts_of(call), op);
     write->variant = op->verb;
     buf_span(&write->text, op->name);
 }
