@@ -128,7 +128,7 @@ void store_take_over(struct store *s, struct store *from)
     mem_free(from);
 }
 
-uint32_t store_count_due(const struct store *s, int64_t cutoff_ns, uint32_t most)
+struct store_due store_count_due(const struct store *s, int64_t cutoff_ns, uint32_t most)
 {
     return timers_count_due(&s->draft.timers, cutoff_ns, most);
 }

@@ -97,8 +97,13 @@ bool store_expire_next(struct store *s, int64_t cutoff_ns, struct store_result *
 /* Expiration of the node due first, or STORE_NEVER. A lower bound is fine: it may be early, never
  * late. */
 int64_t store_next_expiry(const struct store *s);
+
+struct store_due {
+    uint32_t count, longest_key_bytes;
+};
+
 /* Counts the nodes that are due at CUTOFF_NS, up to MOST. May count too many, never too few. */
-uint32_t store_count_due(const struct store *s, int64_t cutoff_ns, uint32_t most);
+struct store_due store_count_due(const struct store *s, int64_t cutoff_ns, uint32_t most);
 
 /* Raises the index by one without a change to the tree (member and cluster entries count, as in
  * v2). */
@@ -133,10 +138,10 @@ bool store_oldest_pin(const struct store *s, uint64_t *index);
 
 /* Counters for /v2/stats/store and tests. */
 struct store_stats {
-    uint64_t files, dirs;  /* the root is not counted */
-    uint64_t value_bytes;  /* values and names */
-    uint64_t memory_bytes; /* all that the store holds, with the allocator's share */
-    uint64_t data_bytes;   /* the part that the open version needs: see footprint.h */
+    uint64_t files, dirs;   /* the root is not counted */
+    uint64_t value_bytes;   /* values and names */
+    uint64_t memory_bytes;  /* all that the store holds, with the allocator's share */
+    uint64_t data_bytes;    /* the part that the open version needs: see footprint.h */
     uint64_t history_bytes; /* used by all rules of past.h */
     uint64_t leases;
     uint64_t dead_items; /* waiting to be freed */

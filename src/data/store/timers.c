@@ -159,19 +159,25 @@ int64_t timers_next(const struct timers *t)
 }
 
 /* Recursion as deep as the heap is high. */
-static uint32_t count_due(const struct timers *t, uint64_t at, int64_t cutoff_ns, uint32_t most)
+static void count_due(const struct timers *t, uint64_t at, int64_t cutoff_ns, uint32_t most,
+                      struct store_due *due)
 {
-    if (most == 0 || at >= t->count || t->heap[at].expires_ns > cutoff_ns)
-        return 0;
-    uint32_t n = 1;
+    if (due->count == most || at >= t->count || t->heap[at].expires_ns > cutoff_ns)
+        return;
+    const struct timer_entry *e = &t->heap[at];
+    uint32_t key_bytes = e->depth + t->record[e->record].node->name_len;
+    if (due->longest_key_bytes < key_bytes)
+        due->longest_key_bytes = key_bytes;
+    due->count++;
     for (unsigned child = 1; child <= ARITY; child++)
-        n += count_due(t, at * ARITY + child, cutoff_ns, most - n);
-    return n;
+        count_due(t, at * ARITY + child, cutoff_ns, most, due);
 }
 
-uint32_t timers_count_due(const struct timers *t, int64_t cutoff_ns, uint32_t most)
+struct store_due timers_count_due(const struct timers *t, int64_t cutoff_ns, uint32_t most)
 {
-    return count_due(t, 0, cutoff_ns, most);
+    struct store_due due = {0};
+    count_due(t, 0, cutoff_ns, most, &due);
+    return due;
 }
 
 uint64_t timers_bytes(const struct timers *t)

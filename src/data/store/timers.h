@@ -11,6 +11,7 @@
 #pragma once
 
 #include "data/store/place.h"
+#include "data/store/store.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -58,7 +59,7 @@ uint32_t timers_due(struct timers *t, int64_t cutoff_ns);
 /* INT64_MAX: none. May be early, never late. */
 int64_t timers_next(const struct timers *t);
 /* See store_count_due. */
-uint32_t timers_count_due(const struct timers *t, int64_t cutoff_ns, uint32_t most);
+struct store_due timers_count_due(const struct timers *t, int64_t cutoff_ns, uint32_t most);
 uint64_t timers_bytes(const struct timers *t);
 /* Tests: asserts the order of the heap and the ties between its entries and the records. */
 void timers_check(const struct timers *t);

@@ -1,11 +1,15 @@
 #include "cluster/engine/time/expiry.h"
 
+#include "base/num.h"
 #include "cluster/engine/common/env.h"
 #include "cluster/engine/requests/writes.h"
 #include "cluster/state/state_machine.h"
 
 #define EXPIRE_MAX   500 /* nodes one command may remove: 2 to 3 ms of the engine */
 #define COMMANDS_MAX 8   /* in the log and not applied yet */
+/* Of the keys that one command removes. The tree stores a directory's name once, but each event has
+ * its whole key three times. */
+#define KEY_BYTES_MAX 131072
 
 /* The lease clock only counts the time between two commands of one term. So while there are leases,
  * an idle leader writes a command when its term begins, and again at intervals. The end of a term
@@ -57,7 +61,7 @@ static int64_t when_due(const struct store *store, uint32_t n, int64_t from_ns, 
 {
     while (from_ns < to_ns) {
         int64_t middle_ns = from_ns + (to_ns - from_ns) / 2;
-        if (store_count_due(store, middle_ns, n) == n)
+        if (store_count_due(store, middle_ns, n).count == n)
             to_ns = middle_ns;
         else
             from_ns = middle_ns + 1;
@@ -70,15 +74,15 @@ static int64_t when_due(const struct store *store, uint32_t n, int64_t from_ns, 
  * because members of older versions apply the command too.
  *
  * So these commands get stamps in the past, as if there had been no stall. The first stamp is just
- * before any key was due. Each later one makes EXPIRE_MAX / 2 more keys due, which leaves the other
+ * before any key was due. Each later one makes expire_max / 2 more keys due, which leaves the other
  * half for leases. They are added last to first, because each goes to the front of the batch. */
 static void catch_up_in_order(const struct state_machine *state, struct writes *writes,
-                              int64_t now_ns)
+                              int64_t now_ns, uint32_t expire_max)
 {
-    struct command c = {.kind = COMMAND_EXPIRE, .expire_max = EXPIRE_MAX};
+    struct command c = {.kind = COMMAND_EXPIRE, .expire_max = expire_max};
     int64_t last_ns = state->clocks.last_stamp_ns;
     for (unsigned i = COMMANDS_MAX; i-- > 0;) {
-        c.stamp_ns = i > 0 ? when_due(state->store, i * EXPIRE_MAX / 2, last_ns, now_ns)
+        c.stamp_ns = i > 0 ? when_due(state->store, i * expire_max / 2, last_ns, now_ns)
                            : when_due(state->store, 1, last_ns, now_ns) - 1;
         writes_add_backdated(writes, command_encode(&c));
     }
@@ -91,13 +95,15 @@ void expiry_turn(const struct engine_env *env, const struct state_machine *state
     if (expiry_deadline_ns(env, state, writes) > env->now_ns)
         return;
     int64_t now_ns = cluster_time_now(env->time);
-    uint32_t due = store_count_due(state->store, now_ns, (COMMANDS_MAX - 1) * EXPIRE_MAX);
-    if (due >= EXPIRE_MAX && state_machine_next_lease_end(state) <= now_ns &&
+    struct store_due due = store_count_due(state->store, now_ns, (COMMANDS_MAX - 1) * EXPIRE_MAX);
+    uint32_t expire_max =
+        (uint32_t)num_min(EXPIRE_MAX, KEY_BYTES_MAX / (due.longest_key_bytes + 1) + 1);
+    if (due.count >= expire_max && state_machine_next_lease_end(state) <= now_ns &&
         state->clocks.last_term == consensus_term(env->consensus)) {
-        catch_up_in_order(state, writes, now_ns);
+        catch_up_in_order(state, writes, now_ns, expire_max);
         return;
     }
-    const struct command c = {.kind = COMMAND_EXPIRE, .expire_max = EXPIRE_MAX};
-    for (; writes->expiring <= due / EXPIRE_MAX; writes->expiring++)
+    const struct command c = {.kind = COMMAND_EXPIRE, .expire_max = expire_max};
+    for (; writes->expiring < num_min(due.count / expire_max + 1, COMMANDS_MAX); writes->expiring++)
         writes_add_own(writes, command_encode(&c));
 }
