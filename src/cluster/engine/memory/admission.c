@@ -62,13 +62,15 @@ static bool fits_without_history(const struct admission *a, const struct memory_
 static enum admission_verdict compact(struct admission *a, const struct memory_shortage *why)
 {
     const struct past *past = past_rules(a->use->state->store);
-    const struct past_rule *rule = past->rules[0];
-    for (unsigned i = 1; i < past->n_rules; i++)
-        if (past->rules[i]->used > rule->used)
-            rule = past->rules[i];
-    if (rule->oldest < a->compaction.before && a->use->env->now_ms < a->compaction_ms)
+    if (a->use->env->now_ms < a->compaction_ms && a->compacted_rule < past->n_rules &&
+        past->rules[a->compacted_rule]->oldest < a->compaction.before)
         return ADMISSION_WAIT;
 
+    a->compacted_rule = 0;
+    for (unsigned i = 1; i < past->n_rules; i++)
+        if (past->rules[i]->used > past->rules[a->compacted_rule]->used)
+            a->compacted_rule = i;
+    const struct past_rule *rule = past->rules[a->compacted_rule];
     uint64_t bytes = why->data_limit_bytes / COMPACTION_PARTS +
                      num_excess(why->data_bytes + why->needed_bytes, why->data_limit_bytes);
     size_t n = 0;

@@ -20,6 +20,7 @@ struct admission {
     uint64_t growth_bytes, older_growth_bytes, older_index;
     /* The last compaction. No other is asked for until it is applied, or that time has come. */
     struct past_op compaction; /* its key is valid only until the next command is applied */
+    unsigned compacted_rule;   /* its position among the rules */
     uint64_t compaction_ms;
     uint64_t refused; /* since the start */
 };

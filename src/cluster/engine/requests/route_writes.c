@@ -239,6 +239,7 @@ static size_t admit(struct writes *w)
 {
     struct batch *b = &w->batch;
     size_t all = b->n, n = 0, ahead_bytes = 0, foreign_bytes = 0;
+    uint64_t pause_ms = RETRY_MS;
     for (size_t i = 0; i < all; i++) {
         struct blob *command = b->entries[i].payload;
         struct ticket t = b->tickets[i];
@@ -249,6 +250,7 @@ static size_t admit(struct writes *w)
         if (verdict == ADMISSION_COMPACT) {
             const struct command c = {.kind = COMMAND_HISTORY, .history = w->admission->compaction};
             writes_add_own(w, command_encode(&c));
+            pause_ms = 0; /* the compaction is among those that wait */
             verdict = ADMISSION_WAIT;
         }
         if (verdict == ADMISSION_ACCEPT) {
@@ -270,7 +272,7 @@ static size_t admit(struct writes *w)
         memmove(b->entries + n, b->entries + all, waiting * sizeof(*b->entries));
         memmove(b->tickets + n, b->tickets + all, waiting * sizeof(*b->tickets));
         b->judged_index = w->admission->use->state->index;
-        w->forwarding.retry_ms = w->env->now_ms + RETRY_MS;
+        w->forwarding.retry_ms = w->env->now_ms + pause_ms;
     }
     return n;
 }
