@@ -5,16 +5,13 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "data/store/edit.h"
-#include "data/store/footprint.h"
-#include "data/store/node.h"
+#include "data/codec/write_cost.h"
 #include "data/store/read.h"
 
 /* A refresh for so long is a sign of life, as from pull. No expiry makes it urgent. */
-#define HEARTBEAT_TTL_S   (UINT64_C(365) * 86400)
-#define SMALL_WRITE_BYTES 2048
-/* No transaction that the store accepts has larger results, so counting can stop here. */
-#define RESULTS_BYTES_MAX (6 * ((uint64_t)LIMIT_TXN_ANSWER_BYTES + 2 * LIMIT_FORM_BYTES))
+#define HEARTBEAT_TTL_S (UINT64_C(365) * 86400)
+/* No transaction that the store accepts needs more, so counting can stop here. */
+#define NEED_BYTES_MAX (8 * ((uint64_t)LIMIT_TXN_ANSWER_BYTES + 2 * (uint64_t)LIMIT_FORM_BYTES))
 /* Clients know from its beginning that nothing was written. */
 #define NO_ROOM_NOW                                                                                \
     "etcdserver: too many requests for the free memory of a member: retry, write less at a "       \
@@ -41,37 +38,32 @@ static bool changes_keys(enum command_kind kind)
 
 /* What a write needs beyond the body of its request. */
 struct need {
-    uint64_t result_bytes; /* its events, which are also its response */
-    uint64_t all_bytes;
-    uint64_t line_bytes;  /* of its largest value in the snapshot that a large write makes due */
+    uint64_t bytes;
+    uint64_t line_bytes;  /* of its largest value, in the snapshot that a large write makes due */
     uint64_t freed_bytes; /* resident now, and freed before it is applied */
 };
 
+static const struct node *root_of(const struct api_call *call)
+{
+    return version_root(view_version(call->view));
+}
+
 static void add_need(struct need *need, const struct api_call *call, const struct store_op *op)
 {
-    uint64_t bytes = footprint_of_result(version_root(view_version(call->view)), op);
-    need->result_bytes += bytes;
-    need->all_bytes += bytes + footprint_in_transit(op);
+    need->bytes += write_cost_bytes(root_of(call), op);
     if (op->value.len > MEMORY_HOLD_SMALL)
         need->line_bytes = num_max(need->line_bytes, jsonw_str_bytes(op->value));
 }
 
-/* Most writes are too small to be worth counting. */
-static bool is_small(const struct api_call *call, const struct store_op *op)
-{
-    const struct node *old = edit_node_at(version_root(view_version(call->view)), op->path);
-    return op->path.len + op->value.len + (old != NULL ? old->value_len : 0) <= SMALL_WRITE_BYTES;
-}
-
 static struct need larger_need(struct need a, struct need b)
 {
-    return a.all_bytes >= b.all_bytes ? a : b;
+    return a.bytes >= b.bytes ? a : b;
 }
 
 static struct need list_need(const struct api_call *call, const struct txn_list *l)
 {
     struct need need = {0};
-    for (unsigned i = 0; i < l->n && need.result_bytes <= RESULTS_BYTES_MAX; i++)
+    for (unsigned i = 0; i < l->n && need.bytes <= NEED_BYTES_MAX; i++)
         add_need(&need, call, &l->op[i].op);
     return need;
 }
@@ -80,14 +72,14 @@ static struct need txn_need(const struct api_call *call, const struct txn *t)
 {
     struct need most = larger_need(list_need(call, &t->then), list_need(call, &t->otherwise));
     uint64_t read_bytes = 0;
-    for (unsigned i = 0; i < t->n_conditions && read_bytes <= RESULTS_BYTES_MAX; i++) {
+    for (unsigned i = 0; i < t->n_conditions && read_bytes <= NEED_BYTES_MAX; i++) {
         struct need error = {0}; /* a comparison that fails shows the value */
         if ((t->condition[i].asks & TXN_VALUE) != 0)
             add_need(&error, call, &(struct store_op){.verb = OP_GET, .path = t->condition[i].key});
-        read_bytes += error.result_bytes;
+        read_bytes += error.bytes;
         most = larger_need(most, error);
     }
-    most.freed_bytes = num_min(call->rq->body.len, most.result_bytes); /* it has been decoded */
+    most.freed_bytes = call->rq->body.len; /* it has been decoded */
     return most;
 }
 
@@ -114,13 +106,13 @@ static bool reserve(struct memory_hold *memory, struct need need, size_t most_by
                     struct api_result *out)
 {
     /* The server counts what is too small for a hold among the bodies. */
-    out->reserved_bytes = num_min(need.all_bytes, MEMORY_HOLD_SMALL);
-    if (need.all_bytes <= MEMORY_HOLD_SMALL)
+    out->reserved_bytes = num_min(need.bytes, MEMORY_HOLD_SMALL);
+    if (need.bytes <= MEMORY_HOLD_SMALL)
         return true;
-    uint64_t more_bytes = num_excess(need.all_bytes + need.line_bytes, need.freed_bytes);
-    if (need.all_bytes > most_bytes)
-        refuse_too_large(need.all_bytes, most_bytes, &out->reply);
-    else if (!memory_hold(memory, need.all_bytes))
+    uint64_t more_bytes = num_excess(need.bytes + need.line_bytes, need.freed_bytes);
+    if (need.bytes > most_bytes)
+        refuse_too_large(need.bytes, most_bytes, &out->reply);
+    else if (!memory_hold(memory, need.bytes))
         api_no_room(&out->reply, false);
     else if (!memory_admit_write(memory->budget, more_bytes))
         api_try_later(&out->reply, NO_ROOM_NOW);
@@ -161,13 +153,13 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out)
 {
     struct need need = {0};
-    if (c->kind == COMMAND_STORE && !is_small(call, &c->op))
+    if (c->kind == COMMAND_STORE && !write_cost_is_small(root_of(call), &c->op))
         add_need(&need, call, &c->op);
     else if (c->kind == COMMAND_LEASE)
         add_need(&need, call,
                  &(struct store_op){.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value});
     struct memory_hold memory = {call->api->memory, 0};
-    if (need.all_bytes > 0 &&
+    if (need.bytes > 0 &&
         !reserve(&memory, need, deletes_one_key(c) ? SIZE_MAX : memory_write_most(memory.budget),
                  out))
         return NULL;

@@ -7,12 +7,15 @@
 #include "base/num.h"
 #include "base/proto/fence_line.h"
 #include "data/codec/render_past.h"
+#include "data/codec/write_cost.h"
 #include "data/store/history/rollback_change.h"
 
 #include <inttypes.h>
 
 /* Steps are kept between requests, so they get only this part of what one request may hold. */
 #define STEPS_SHARE_OF_HOLD 8
+/* A step must also fit beside watches, and beside what the steps before it have left. */
+#define STEP_SHARE_OF_WRITE 6
 
 /* ---- the description ---- */
 
@@ -213,8 +216,8 @@ static bool plan_step(const struct api_call *call, struct span key, struct rollb
     *steps = rollback_steps_new(key, r->before,
                                 num_min(ROLLBACK_STEPS_BYTES_MAX,
                                         memory_hold_most(call->api->memory) / STEPS_SHARE_OF_HOLD));
-    /* A step must also fit beside watches, and beside what the steps before it have left. */
-    (*steps)->step_memory_bytes = memory_write_most(call->api->memory) / 6;
+    (*steps)->memory = (struct rollback_memory){
+        write_cost_bytes, memory_write_most(call->api->memory) / STEP_SHARE_OF_WRITE};
     if (rollback_plan(&r->plan, v, key, r->before, r->tree_bytes_max, *steps))
         return true;
     rollback_steps_free(*steps);

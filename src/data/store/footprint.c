@@ -1,6 +1,5 @@
 #include "data/store/footprint.h"
 
-#include "base/json/jsonw.h"
 #include "base/num.h"
 #include "data/store/edit.h"
 #include "data/store/store_priv.h"
@@ -10,9 +9,8 @@
 #define DIR_BYTES   (FILE_BYTES + sizeof(struct node_body) + 64) /* with its first page */
 #define TIMER_BYTES                                                                                \
     (sizeof(struct node_timer) + sizeof(struct timer_record) + sizeof(struct timer_entry))
-#define LEASE_BYTES     (POOL_OVERHEAD_BYTES + 2 * sizeof(struct lease *))
-#define ACCOUNT_BYTES   (sizeof(struct role) + POOL_OVERHEAD_BYTES + sizeof(struct role *))
-#define NODE_JSON_BYTES 96 /* of a node in a result, without its key and value */
+#define LEASE_BYTES   (POOL_OVERHEAD_BYTES + 2 * sizeof(struct lease *))
+#define ACCOUNT_BYTES (sizeof(struct role) + POOL_OVERHEAD_BYTES + sizeof(struct role *))
 
 static inline uint64_t tree_bytes(const struct node *n)
 {
@@ -91,20 +89,6 @@ int64_t footprint_of_op(struct store *s, const struct store_op *op)
     if ((op->flags & OP_REFRESH) != 0 || op->verb == OP_INCR || node_is_dir(old))
         return 0;
     return footprint_of_new_node(op, op->path.len - old->name_len) - (int64_t)tree_bytes(old);
-}
-
-uint64_t footprint_of_result(const struct node *root, const struct store_op *op)
-{
-    uint64_t node_bytes = NODE_JSON_BYTES + jsonw_str_bytes(op->path);
-    const struct node *old = op->exist != OP_EXIST_NO ? edit_node_at(root, op->path) : NULL;
-    uint64_t old_bytes = 0;
-    if (old != NULL)
-        old_bytes = node_bytes + (node_is_dir(old) ? 0 : jsonw_str_bytes(node_value(old)));
-    if (op->verb == OP_GET)
-        return old_bytes;
-    if ((op->flags & OP_REFRESH) != 0)
-        return 2 * old_bytes;
-    return old_bytes + node_bytes + jsonw_str_bytes(op->value);
 }
 
 uint64_t footprint_of_account_op(const struct store *s, const struct account_op *op)

@@ -20,14 +20,5 @@ int64_t footprint_of_op(struct store *s, const struct store_op *op);
 uint64_t footprint_of_change(const struct store *s, const struct store_op *op);
 /* Of the node that OP writes, and of the directories on its path from byte MISSING_FROM on. */
 int64_t footprint_of_new_node(const struct store_op *op, size_t missing_from);
-/* The size of the result of OP as JSON, which shows both the new value and the one below ROOT. It
- * reads these values, because escapes make them up to six times larger. Readers may call this too.
- */
-uint64_t footprint_of_result(const struct node *root, const struct store_op *op);
-/* What OP needs beside its result while it is applied: its log entry, and the new node. */
-static inline uint64_t footprint_in_transit(const struct store_op *op)
-{
-    return 2 * (op->path.len + op->value.len);
-}
 /* What OP would add to the accounts, at most. */
 uint64_t footprint_of_account_op(const struct store *s, const struct account_op *op);

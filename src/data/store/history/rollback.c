@@ -1,7 +1,6 @@
 #include "data/store/history/rollback.h"
 
 #include "data/store/edit.h"
-#include "data/store/footprint.h"
 #include "data/store/node.h"
 #include "data/store/path.h"
 #include "data/store/walk.h"
@@ -27,9 +26,10 @@ struct planner {
     struct buf path; /* of the nodes that are compared; empty for the root */
     struct level *levels;
     size_t depth;
-    uint64_t sent_bytes, replaced_bytes;     /* a transaction limits both */
-    uint64_t memory_bytes, memory_bytes_max; /* to apply the step; a maximum of 0 is none */
-    bool is_later;                           /* as in the level of the current path */
+    uint64_t sent_bytes, replaced_bytes; /* a transaction limits both */
+    struct rollback_memory memory;
+    uint64_t memory_bytes; /* that the step needs so far */
+    bool is_later;         /* as in the level of the current path */
     bool may_write_anew, has_written_anew;
 };
 
@@ -54,10 +54,9 @@ static void fill_step(struct planner *p, const struct rollback_op *r)
     p->sent_bytes += r->op.path.len + r->op.value.len;
     p->replaced_bytes += r->replaced_bytes;
     bool too_large = p->sent_bytes > LIMIT_FORM_BYTES || p->replaced_bytes > LIMIT_TXN_ANSWER_BYTES;
-    if (out->complete && p->memory_bytes_max > 0) {
-        p->memory_bytes +=
-            footprint_of_result(version_root(p->version), &r->op) + footprint_in_transit(&r->op);
-        too_large |= p->memory_bytes > p->memory_bytes_max;
+    if (out->complete && p->memory.bytes_of != NULL) {
+        p->memory_bytes += p->memory.bytes_of(version_root(p->version), &r->op);
+        too_large |= p->memory_bytes > p->memory.step_bytes_max;
     }
     if (out->complete && (planned == TXN_OPS_MAX || (planned > 0 && too_large)))
         end_step(out, r->op.path);
@@ -310,7 +309,7 @@ static void compare_paths(struct planner *p, const struct past_tree *past, const
     *p->out = (struct rollback){.complete = true};
     p->sent_bytes = p->replaced_bytes = p->memory_bytes = 0;
     if (p->steps != NULL) {
-        p->memory_bytes_max = p->steps->step_memory_bytes;
+        p->memory = p->steps->memory;
         buf_clear(&p->steps->ops);
         p->steps->is_cut = false;
     }
@@ -381,7 +380,7 @@ bool rollback_plan_next(struct rollback *out, const struct version *v, struct ro
 {
     if (!rollback_steps_pass(steps, v))
         return false;
-    struct planner p = {.out = out, .version = v, .memory_bytes_max = steps->step_memory_bytes};
+    struct planner p = {.out = out, .version = v, .memory = steps->memory};
     struct span key = buf_as_span(&steps->key);
     struct rollback_op next;
     size_t byte = steps->first_byte;

@@ -16,10 +16,17 @@ struct rollback_op {
     uint64_t kept_bytes;     /* its size in the history */
 };
 
+/* Limits the memory that applying one step needs. Most of that is JSON, which the store does not
+ * know, so the caller supplies the estimate. Without one there is no limit. */
+struct rollback_memory {
+    uint64_t (*bytes_of)(const struct node *root, const struct store_op *op);
+    uint64_t step_bytes_max;
+};
+
 struct rollback_steps {
     struct buf key;
     uint64_t to;
-    uint64_t step_memory_bytes; /* the most that applying one step may need, or 0 for no limit */
+    struct rollback_memory memory; /* the owner may set it before the first plan */
     /* The operations in their order, up to the first one that could not be kept. */
     struct buf ops;
     size_t bytes_max;

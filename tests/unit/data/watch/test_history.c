@@ -39,8 +39,9 @@ static void drop_first(struct twin *t)
 static void add(struct twin *t)
 {
     static const char spaces[64] = "";
-    struct event *e = event_new(V2_SET, t->last += 1 + draw(t, 3), SPAN("/a"),
-                                span_make(spaces, draw(t, sizeof(spaces))));
+    size_t json_bytes = draw(t, 5000) == 0 ? 0 : 1 + draw(t, sizeof(spaces) - 1);
+    struct event *e =
+        event_new(V2_SET, t->last += 1 + draw(t, 3), SPAN("/a"), span_make(spaces, json_bytes));
     e->refresh = draw(t, 4) == 0;
     history_add(&t->y, e->index, e);
     if (e->refresh) {
@@ -48,6 +49,8 @@ static void add(struct twin *t)
         return;
     }
     t->all[t->n++] = e;
+    while (json_bytes == 0 && t->first < t->n) /* an event without JSON clears the history */
+        drop_first(t);
     size_t bytes = 0;
     for (size_t i = t->first; i < t->n; i++)
         bytes += size_of(t->all[i]);

@@ -12,7 +12,8 @@ static struct answer a;
 
 static void setup(void)
 {
-    budget = (struct memory_budget){.spare_bytes = SHARE_BODIES * MIB};
+    memory_budget_init(&budget, 1024 * MIB);
+    budget.spare_bytes = SHARE_BODIES * MIB;
     a = (struct answer){0};
     b.memory = &budget;
     bench_up();
