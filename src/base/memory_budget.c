@@ -122,13 +122,15 @@ static bool fits_margin(uint64_t limit_bytes, uint64_t bytes)
 
 static bool fits_now(const struct memory_budget *budget, uint64_t bytes)
 {
-    return memory_resident() + atomic_load(&budget->promised_bytes) + bytes <=
-           memory_ceiling(budget);
+    uint64_t most_bytes = memory_ceiling(budget);
+    if (fits_margin(budget->limit_bytes, bytes))
+        most_bytes = num_max(most_bytes, budget->limit_bytes);
+    return memory_resident() + atomic_load(&budget->promised_bytes) + bytes <= most_bytes;
 }
 
 bool memory_has_room(struct memory_budget *budget, uint64_t bytes)
 {
-    if (budget == NULL || fits_margin(budget->limit_bytes, bytes) || fits_now(budget, bytes))
+    if (budget == NULL || bytes <= MEMORY_HOLD_SMALL || fits_now(budget, bytes))
         return true;
     uint64_t now_ms = clock_mono_ms();
     if (now_ms >= atomic_load(&budget->next_trim_ms)) {
@@ -141,12 +143,20 @@ bool memory_has_room(struct memory_budget *budget, uint64_t bytes)
     return false;
 }
 
+bool memory_hold_growing(struct memory_hold *hold, size_t bytes)
+{
+    if (bytes / MIB == hold->bytes / MIB || memory_has_room(hold->budget, 2 * MIB))
+        return memory_hold(hold, bytes);
+    memory_release(hold);
+    return false;
+}
+
 /* The reports of the peers do not show the latest writes yet, so these count as if they still
  * had their memory. Each further write halves that, because a peer applies them one by one. */
 bool memory_admit_write(struct memory_budget *budget, uint64_t bytes)
 {
     if (budget == NULL || fits_margin(atomic_load(&budget->least_limit_bytes), bytes))
-        return true;
+        return memory_has_room(budget, bytes);
     uint64_t now_ms = clock_mono_ms(), unreported_bytes = 0;
     if (now_ms < atomic_load(&budget->unreported_until_ms))
         unreported_bytes = atomic_load(&budget->unreported_bytes);

@@ -124,7 +124,7 @@ bool api_reply_fits(struct api_reply *out, struct memory_budget *budget, size_t 
 {
     bool for_good = out->body.len > memory_hold_most(budget);
     out->memory.budget = budget;
-    if (!for_good && memory_hold(&out->memory, out->body.len + other_bytes))
+    if (!for_good && memory_hold_growing(&out->memory, out->body.len + other_bytes))
         return true;
     api_reply_fini(out);
     api_no_room(out, for_good);

@@ -77,7 +77,7 @@ static bool add_plan(struct buf *b, struct memory_hold *memory, const struct ver
         api_json_comma(b);
         add_change(b, v, shown < ops->n ? &ops->op[shown] : &plan->later.op[shown - ops->n],
                    !h->keys);
-        if (memory != NULL && !memory_hold(memory, b->len))
+        if (memory != NULL && !memory_hold_growing(memory, b->len))
             return false;
     }
     buf_printf(b, "],\"more\":%s", shown < counted ? "true" : "false");

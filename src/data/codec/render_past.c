@@ -92,7 +92,7 @@ bool render_past_changes(struct buf *b, const struct version *v, struct span key
             buf_char(b, ',');
         render_past_change(b, &item, scope);
         last_index = item.change->index;
-        if (scope->memory != NULL && !memory_hold(scope->memory, b->len)) {
+        if (scope->memory != NULL && !memory_hold_growing(scope->memory, b->len)) {
             past_list_fini(&list);
             buf_fini(b);
             return false;

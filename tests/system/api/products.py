@@ -152,6 +152,17 @@ def test_pages_of_key_history():
         wait_for(lambda: m.ask("POST", plan).json.get("written") == 1000, "no room again")
 
 
+def test_one_change_to_all_rules_with_long_keys():
+    """A page of the key history cannot end within one index."""
+    with member(64) as m, Client(m.url, keep=True) as client:
+        for key in ("/h/%s/%d" % ("k" * 10000, n) for n in range(1000)):
+            client.put(key)
+            assert client.ask("PUT", "/v2/history" + key).status == 201
+        assert client.ask("DELETE", "/v2/keys/h?recursive=true").status == 200
+        assert client.ask("GET", "/v2/history/").status in (200, 503)
+        assert len(client.read("/v2/history" + key)["changes"]) == 1
+
+
 if __name__ == "__main__":
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     sys.exit(run(jobs=3))
