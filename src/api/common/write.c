@@ -152,16 +152,15 @@ static struct api_write *propose(const struct api_call *call, struct command *c,
 struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out)
 {
+    struct memory_hold memory = {call->api->memory, 0};
+    size_t most_bytes = memory_write_most(memory.budget);
     struct need need = {0};
-    if (c->kind == COMMAND_STORE && !write_cost_is_small(root_of(call), &c->op))
+    if (c->kind == COMMAND_STORE && !write_cost_is_small(root_of(call), &c->op, most_bytes))
         add_need(&need, call, &c->op);
     else if (c->kind == COMMAND_LEASE)
         add_need(&need, call,
                  &(struct store_op){.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value});
-    struct memory_hold memory = {call->api->memory, 0};
-    if (need.bytes > 0 &&
-        !reserve(&memory, need, deletes_one_key(c) ? SIZE_MAX : memory_write_most(memory.budget),
-                 out))
+    if (need.bytes > 0 && !reserve(&memory, need, deletes_one_key(c) ? SIZE_MAX : most_bytes, out))
         return NULL;
     return propose(call, c, memory, reply, out);
 }

@@ -2,10 +2,12 @@
 
 #include "base/json/jsonw.h"
 #include "data/store/edit.h"
+#include "data/store/footprint.h"
 #include "data/store/node.h"
 
-#define NODE_JSON_BYTES 96   /* of a node in a result, without its key and value */
-#define SMALL_BYTES     2048 /* of the key, the new value and the old one together */
+#define NODE_JSON_BYTES  96   /* of a node in a result, without its key and value */
+#define SMALL_BYTES      2048 /* of the key, the new value and the old one together */
+#define SMALL_TREE_PARTS 64   /* of what one write may need; JSON can make that a tenth */
 
 static uint64_t result_bytes(const struct node *root, const struct store_op *op)
 {
@@ -26,8 +28,14 @@ uint64_t write_cost_bytes(const struct node *root, const struct store_op *op)
     return 2 * (op->path.len + op->value.len) + result_bytes(root, op);
 }
 
-bool write_cost_is_small(const struct node *root, const struct store_op *op)
+/* A value is replaced only once, so all writes together show no more than the tree holds. While
+ * that is little, the look-up is saved. But refreshes and comparisons can show a value many times.
+ */
+bool write_cost_is_small(const struct node *root, const struct store_op *op, uint64_t most_bytes)
 {
-    const struct node *old = edit_node_at(root, op->path);
+    const struct node *old = NULL;
+    if ((op->flags & (OP_REFRESH | OP_HAS_PREV_VALUE)) != 0 ||
+        footprint_of_node(root) > most_bytes / SMALL_TREE_PARTS)
+        old = edit_node_at(root, op->path);
     return op->path.len + op->value.len + (old != NULL ? old->value_len : 0) <= SMALL_BYTES;
 }

@@ -8,5 +8,6 @@ struct node;
 
 /* Its log entry, its new node, and its result as JSON, which shows the old value too. */
 uint64_t write_cost_bytes(const struct node *root, const struct store_op *op);
-/* A quick test for the usual write, which is too small to be worth counting. */
-bool write_cost_is_small(const struct node *root, const struct store_op *op);
+/* A quick test for the usual write, which is too small to be worth counting. MOST_BYTES is
+ * what one write may need. */
+bool write_cost_is_small(const struct node *root, const struct store_op *op, uint64_t most_bytes);
