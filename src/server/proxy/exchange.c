@@ -162,7 +162,7 @@ void exchange_on_end(struct httpd_conn *c)
     struct exchange *x = of(c);
     struct proxy *p = proxy_of(x);
 
-    if (!p->has_asked || page_own(x))
+    if (!p->is_open || page_own(x))
         return;
     if (x->crowded_out || c->worker->draining) {
         page_message(x, 503, "httpproxy: %s",

@@ -30,7 +30,7 @@ struct exchange {
 /* Callbacks of struct httpd_service. */
 void exchange_on_head(struct httpd_conn *c, const struct httpd_head *head);
 void exchange_on_body(struct httpd_conn *c, struct span bytes);
-/* Does nothing until the members have been asked for the first time: call it again then. */
+/* Does nothing until the proxy is open: call it again then. */
 void exchange_on_end(struct httpd_conn *c);
 enum httpd_next exchange_on_room(struct httpd_conn *c, struct httpd_bytes *piece);
 void exchange_on_done(struct httpd_conn *c);

@@ -20,20 +20,30 @@ static void on_asked(void *ctx)
 {
     struct proxy *p = ctx;
 
-    p->has_asked = true;
+    sem_post(&p->asked);
+}
+
+static void serve_waiting(struct proxy *p)
+{
+    p->is_open = true;
     LIST_FOREACH (at, &httpd_worker(p->httpd, 0)->conns) {
         struct httpd_conn *conn = CP_CONTAINER_OF(at, struct httpd_conn, place);
 
         if (conn->stage == HTTPD_WAITING)
             exchange_on_end(conn);
     }
-    sem_post(&p->asked);
 }
 
-/* The first mail only wakes the worker: what has to happen in its thread begins here. */
-static void on_mail(struct httpd_worker *w, struct mail *first CP_UNUSED)
+/* There are two mails, one at a time: from proxy_start, and from proxy_open. */
+static void on_mail(struct httpd_worker *w, struct mail *first)
 {
     struct proxy *p = w->ctx;
+
+    if (first == &p->open) {
+        serve_waiting(p);
+        return;
+    }
+
     int rc = calls_attach(p->calls, w);
 
     if (rc == 0)
@@ -154,7 +164,7 @@ int proxy_start(struct proxy **out, const struct proxy_conf *conf, struct err *e
 {
     struct proxy *p = mem_zalloc(sizeof(*p));
 
-    p->begin.kind = 1;
+    p->begin.kind = p->open.kind = 1;
     p->conf = *conf;
     p->conf.connections_max = clients_max(conf);
     sem_init(&p->asked, 0, 0);
@@ -174,6 +184,11 @@ int proxy_start(struct proxy **out, const struct proxy_conf *conf, struct err *e
         ;
     *out = p;
     return 0;
+}
+
+void proxy_open(struct proxy *p)
+{
+    mailbox_post_chain(&httpd_worker(p->httpd, 0)->mailbox, &p->open);
 }
 
 void proxy_stop(struct proxy *p)

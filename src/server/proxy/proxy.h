@@ -42,4 +42,6 @@ struct proxy_conf {
 /* Returns when the members have been asked for the first time, whether they answered or not. What
  * CONF points to stays until proxy_stop, if not marked. */
 int proxy_start(struct proxy **out, const struct proxy_conf *conf, struct err *e) CP_MUST_CHECK;
+/* Requests wait until this call. */
+void proxy_open(struct proxy *p);
 void proxy_stop(struct proxy *p);

@@ -15,12 +15,13 @@ struct proxy {
     struct addresses own, metrics;
     struct httpd *httpd;
     struct mail begin; /* wakes the worker */
+    struct mail open;  /* from proxy_open */
     sem_t asked;       /* the first round of the member list is over */
     /* The worker only. */
     struct calls *calls;
     struct member_list *members;
     struct probe probe;
-    bool has_asked;    /* the members, at least once; requests wait for it */
+    bool is_open;      /* requests wait for it */
     size_t bodies;     /* bytes of requests that are kept */
     uint64_t drain_ns; /* when what is still under way is cut off; 0: the proxy does not stop */
     uint64_t requests, failures;

@@ -281,8 +281,9 @@ static int start_proxy(struct server *s, const struct buf *peer_urls, struct err
                               s->resources.memory.limit_bytes, &s->secure, &s->listeners, e);
     if (rv == 0) {
         discover_end(&s->options);
-        early_end(&s->early);
+        early_end(&s->early); /* from here on, a signal stops the proxy in order */
         url_file_write(&s->url_file, &s->listeners.clients);
+        proxy_open(s->proxy);
         return 0;
     }
     listeners_close(&s->listeners);
