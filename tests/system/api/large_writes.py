@@ -153,8 +153,7 @@ def test_the_end_of_a_lease_with_large_values():
             insist(txn, m, [operation])
         with reader(m) as stream:
             same(m.ask("DELETE", "/v2/leases/lease?createdIndex=%d" % lease).json["node"]["key"], "/lease")
-            while stream.json()["action"] != "reset":
-                pass
+            assert any(stream.event()["action"] == "reset" for _ in range(60)), "all events were rendered"
             while (line := stream.json())["action"] != "sync":
                 assert line["node"].get("dir"), line["node"]["key"]
             index = m.put("/c/after")
