@@ -13,9 +13,11 @@
 /* Of the ceiling: the data limit is lowered above the first, and restored below the second. */
 #define CROWDED_PERCENT  95
 #define RELIEVED_PERCENT 90
-#define TRIM_PAUSE_MS    100
-#define SHORT_MS         2000
-#define REPORTED_MS      2000 /* after a write, until the reports of the peers show its effect */
+/* Of the ceiling: early enough for stalled watchers to release memory before a write is refused. */
+#define SHORT_PERCENT 80
+#define TRIM_PAUSE_MS 100
+#define SHORT_MS      2000
+#define REPORTED_MS   2000 /* after a write, until the reports of the peers show its effect */
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
 {
@@ -115,32 +117,31 @@ size_t memory_hold_room(const struct memory_budget *budget)
                       : memory_hold_most(budget);
 }
 
-static bool fits_margin(uint64_t limit_bytes, uint64_t bytes)
+static uint64_t margin_above_ceiling(uint64_t limit_bytes)
 {
-    return bytes <= limit_bytes / 100 * (100 - CEILING_PERCENT);
+    return limit_bytes / 100 * (100 - CEILING_PERCENT);
 }
 
-static bool fits_now(const struct memory_budget *budget, uint64_t bytes)
+/* A larger estimate can be further off, so it may use less of the margin. */
+static bool fits_now(struct memory_budget *budget, uint64_t bytes)
 {
-    uint64_t most_bytes = memory_ceiling(budget);
-    if (fits_margin(budget->limit_bytes, bytes))
-        most_bytes = num_max(most_bytes, budget->limit_bytes);
-    return memory_resident() + atomic_load(&budget->promised_bytes) + bytes <= most_bytes;
+    uint64_t margin_bytes = margin_above_ceiling(budget->limit_bytes);
+    uint64_t usable_bytes = num_min(margin_bytes, num_excess(2 * margin_bytes, bytes));
+    uint64_t size_bytes = memory_resident() + atomic_load(&budget->promised_bytes) + bytes;
+    if (size_bytes > memory_ceiling(budget) / 100 * SHORT_PERCENT)
+        atomic_store(&budget->short_until_ms, clock_mono_ms() + SHORT_MS);
+    return num_excess(size_bytes, usable_bytes) <= memory_ceiling(budget);
 }
 
 bool memory_has_room(struct memory_budget *budget, uint64_t bytes)
 {
     if (budget == NULL || bytes <= MEMORY_HOLD_SMALL || fits_now(budget, bytes))
         return true;
-    uint64_t now_ms = clock_mono_ms();
-    if (now_ms >= atomic_load(&budget->next_trim_ms)) {
-        mem_trim();
-        atomic_store(&budget->next_trim_ms, clock_mono_ms() + TRIM_PAUSE_MS);
-        if (fits_now(budget, bytes))
-            return true;
-    }
-    atomic_store(&budget->short_until_ms, now_ms + SHORT_MS);
-    return false;
+    if (clock_mono_ms() < atomic_load(&budget->next_trim_ms))
+        return false;
+    mem_trim();
+    atomic_store(&budget->next_trim_ms, clock_mono_ms() + TRIM_PAUSE_MS);
+    return fits_now(budget, bytes);
 }
 
 bool memory_hold_growing(struct memory_hold *hold, size_t bytes)
@@ -155,7 +156,7 @@ bool memory_hold_growing(struct memory_hold *hold, size_t bytes)
  * had their memory. Each further write halves that, because a peer applies them one by one. */
 bool memory_admit_write(struct memory_budget *budget, uint64_t bytes)
 {
-    if (budget == NULL || fits_margin(atomic_load(&budget->least_limit_bytes), bytes))
+    if (budget == NULL || bytes <= margin_above_ceiling(atomic_load(&budget->least_limit_bytes)))
         return memory_has_room(budget, bytes);
     uint64_t now_ms = clock_mono_ms(), unreported_bytes = 0;
     if (now_ms < atomic_load(&budget->unreported_until_ms))

@@ -102,14 +102,14 @@ size_t memory_write_most(const struct memory_budget *budget);
 
 /* The shares add up to more than the spare memory, and one large request may exceed its share. So
  * such a request is also compared with the real size of the process. Returns false if BYTES more
- * would take it above its ceiling. What is smaller than the margin above the ceiling may use that
- * margin, so that a full member can still replace and delete values. */
+ * would take it above its ceiling. A request of moderate size may use the margin above the
+ * ceiling, so that a full member can still replace and delete values. */
 bool memory_has_room(struct memory_budget *budget, uint64_t bytes);
 /* The same for a write. If it exceeds that margin, it needs room on the other members too. */
 bool memory_admit_write(struct memory_budget *budget, uint64_t bytes);
 /* memory_hold for a buffer that grows item by item. It also asks memory_has_room after each MiB. */
 bool memory_hold_growing(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
-/* True for a moment after memory_has_room has returned false. */
+/* True for a moment after memory_has_room has found little room, or none. */
 bool memory_is_short(const struct memory_budget *budget);
 
 /* True while responses that pin a version must be cut. */

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "server/clients/reply.h"
 
 /* Watches that read on in a long history in one pass: about 0.2 ms, for which all others wait. */
@@ -116,18 +117,26 @@ static bool has_just_stalled(const struct client_watch *s)
     return s->worker->loop.now_s - s->client->conn.moved_s <= STALLED_S;
 }
 
-/* A client that has only just stalled may be a fast one, so it gets more room. */
+/* A client that has only just stalled may be a fast one, so it gets more room. When writes are
+ * about to be refused, that is only room for its event and the next. */
 static bool may_stay_stalled(struct client_watch *s)
 {
     struct worker *w = s->worker;
+    const struct memory_budget *memory = w->server->conf.memory;
     size_t own_bytes = unsent_bytes(s);
     size_t all_bytes = watch_memory_count_stalled(&s->memory, w, own_bytes);
 
     if (own_bytes == 0)
         return true;
-    if (has_just_stalled(s))
-        return all_bytes - own_bytes <= memory_share(w->server->conf.memory, SHARE_HELD);
-    return all_bytes <= memory_share(w->server->conf.memory, SHARE_WATCHERS);
+    if (!has_just_stalled(s))
+        return all_bytes <= memory_share(memory, SHARE_WATCHERS);
+
+    size_t room_bytes = memory_share(memory, SHARE_HELD);
+
+    if (s->sending != NULL && memory_is_short(memory))
+        room_bytes = num_min(room_bytes, memory_share(memory, SHARE_WATCHERS) +
+                                             2 * (size_t)s->sending->json_len);
+    return all_bytes - own_bytes <= room_bytes;
 }
 
 static void look_at_stall(struct client_watch *s)
