@@ -91,11 +91,12 @@ bool memory_hold(struct memory_hold *hold, size_t bytes)
     if (bytes <= MEMORY_HOLD_SMALL || hold->budget == NULL)
         return true;
     size_t share_bytes = memory_share(hold->budget, SHARE_HELD);
-    size_t others = atomic_load(&hold->budget->held_bytes);
+    atomic_size_t *held_bytes = &hold->budget->held_bytes[hold->kind];
+    size_t others = atomic_load(held_bytes);
     do {
         if (others > 0 && others + bytes > share_bytes)
             return false;
-    } while (!atomic_compare_exchange_weak(&hold->budget->held_bytes, &others, others + bytes));
+    } while (!atomic_compare_exchange_weak(held_bytes, &others, others + bytes));
     hold->bytes = bytes;
     return true;
 }
@@ -112,7 +113,7 @@ size_t memory_write_most(const struct memory_budget *budget)
 
 size_t memory_hold_room(const struct memory_budget *budget)
 {
-    size_t others = budget != NULL ? atomic_load(&budget->held_bytes) : 0;
+    size_t others = budget != NULL ? atomic_load(&budget->held_bytes[HOLD_READ]) : 0;
     return others > 0 ? num_excess(memory_share(budget, SHARE_HELD), others)
                       : memory_hold_most(budget);
 }

@@ -25,19 +25,22 @@ enum memory_share {
     SHARE_EVENTS = 10,     /* kept for waitIndex */
     SHARE_LOG = 10,        /* entries between two snapshots; three times as much may be cached */
     SHARE_PINNED = 8,      /* old versions, beyond the data limit */
-    SHARE_HELD = 4,        /* struct memory_hold */
+    SHARE_HELD = 4,        /* each kind of struct memory_hold */
     SHARE_WATCHERS = 16,   /* each: unread events, states, and lines of stalled watchers */
     SHARE_LISTINGS = 16,   /* the cache of rendered listings */
     SHARE_PEER = 16,       /* one queue of frames */
     SHARE_UNAPPLIED = 48,  /* entries on their way, each of which is copied several times */
 };
 
+/* Each kind has its own share, so that a large write cuts off no reader, and waits for none. */
+enum hold_kind { HOLD_READ, HOLD_WRITE, HOLD_KINDS };
+
 struct memory_budget {
     uint64_t limit_bytes;
-    _Atomic uint64_t spare_bytes; /* the engine writes */
-    atomic_bool wants_pins_back;  /* the engine writes */
-    atomic_size_t held_bytes;     /* by all of struct memory_hold */
-    atomic_size_t promised_bytes; /* buffers of connections that are not resident yet */
+    _Atomic uint64_t spare_bytes;         /* the engine writes */
+    atomic_bool wants_pins_back;          /* the engine writes */
+    atomic_size_t held_bytes[HOLD_KINDS]; /* by all of struct memory_hold */
+    atomic_size_t promised_bytes;         /* buffers of connections that are not resident yet */
     /* memory_budget_measured writes: */
     _Atomic uint64_t
         data_limit_bytes; /* memory_data_limit(), or less if the process is too large */
@@ -79,17 +82,18 @@ static inline size_t memory_share(const struct memory_budget *budget, enum memor
 struct memory_hold {
     struct memory_budget *budget;
     size_t bytes;
+    enum hold_kind kind;
 };
 
 #define MEMORY_HOLD_SMALL 131072 /* up to so many bytes are not counted */
 
-/* From now on HOLD keeps BYTES. Returns false, and keeps nothing, if all holds together would have
- * more than their share. One alone always succeeds. */
+/* From now on HOLD keeps BYTES. Returns false, and keeps nothing, if all holds of its kind would
+ * have more than their share. One alone always succeeds. */
 bool memory_hold(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
 static inline void memory_release(struct memory_hold *hold)
 {
     if (hold->bytes > 0)
-        atomic_fetch_sub(&hold->budget->held_bytes, hold->bytes);
+        atomic_fetch_sub(&hold->budget->held_bytes[hold->kind], hold->bytes);
     hold->bytes = 0;
 }
 /* For those who know the size before they allocate: the most that one hold should take when it is
@@ -105,7 +109,8 @@ size_t memory_write_most(const struct memory_budget *budget);
  * would take it above its ceiling. A request of moderate size may use the margin above the
  * ceiling, so that a full member can still replace and delete values. */
 bool memory_has_room(struct memory_budget *budget, uint64_t bytes);
-/* The same for a write. If it exceeds that margin, it needs room on the other members too. */
+/* The same for a write. If it exceeds that margin, it needs room on the other members too, and
+ * counts against them until their reports can show it. */
 bool memory_admit_write(struct memory_budget *budget, uint64_t bytes);
 /* memory_hold for a buffer that grows item by item. It also asks memory_has_room after each MiB. */
 bool memory_hold_growing(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;

@@ -12,7 +12,7 @@
 #define HEARTBEAT_TTL_S (UINT64_C(365) * 86400)
 /* No transaction that the store accepts needs more, so counting can stop here. */
 #define NEED_BYTES_MAX (8 * ((uint64_t)LIMIT_TXN_ANSWER_BYTES + 2 * (uint64_t)LIMIT_FORM_BYTES))
-/* Clients know from its beginning that nothing was written. */
+/* Clients match "etcdserver: too many requests" to learn that nothing was written. */
 #define NO_ROOM_NOW                                                                                \
     "etcdserver: too many requests for the free memory of a member: retry, write less at a "       \
     "time, or raise --max-memory"
@@ -51,8 +51,11 @@ static const struct node *root_of(const struct api_call *call)
 static void add_need(struct need *need, const struct api_call *call, const struct store_op *op)
 {
     need->bytes += write_cost_bytes(root_of(call), op);
-    if (op->value.len > MEMORY_HOLD_SMALL)
-        need->line_bytes = num_max(need->line_bytes, jsonw_str_bytes(op->value));
+    if (op->value.len <= MEMORY_HOLD_SMALL)
+        return;
+    size_t base64_bytes = op->value.len / 3 * 4;
+    need->line_bytes = num_max(
+        need->line_bytes, jsonw_is_utf8(op->value) ? jsonw_str_bytes(op->value) : base64_bytes);
 }
 
 static struct need larger_need(struct need a, struct need b)
@@ -94,7 +97,8 @@ static void refuse_too_large(uint64_t bytes, uint64_t most_bytes, struct api_rep
     buf_fini(&cause);
 }
 
-/* Deleting one key is never too large, because that is how a full member gets room again. */
+/* Deleting one key never gets HTTP 507, because that is how a full member gets room again. But it
+ * may have to wait for free memory. */
 static bool deletes_one_key(const struct command *c)
 {
     return (c->kind == COMMAND_STORE && c->op.verb == OP_DELETE) ||
@@ -110,9 +114,11 @@ static bool reserve(struct memory_hold *memory, struct need need, size_t most_by
     if (need.bytes <= MEMORY_HOLD_SMALL)
         return true;
     uint64_t more_bytes = num_excess(need.bytes + need.line_bytes, need.freed_bytes);
+    /* The largest writes exclude each other, but leave a part of the share to smaller ones. */
+    size_t held_bytes = num_min(need.bytes, memory_share(memory->budget, SHARE_HELD) / 4 * 3);
     if (need.bytes > most_bytes)
         refuse_too_large(need.bytes, most_bytes, &out->reply);
-    else if (!memory_hold(memory, need.bytes))
+    else if (!memory_hold(memory, held_bytes))
         api_no_room(&out->reply, false);
     else if (!memory_admit_write(memory->budget, more_bytes))
         api_try_later(&out->reply, NO_ROOM_NOW);
@@ -152,7 +158,7 @@ static struct api_write *propose(const struct api_call *call, struct command *c,
 struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out)
 {
-    struct memory_hold memory = {call->api->memory, 0};
+    struct memory_hold memory = {.budget = call->api->memory, .kind = HOLD_WRITE};
     size_t most_bytes = memory_write_most(memory.budget);
     struct need need = {0};
     if (c->kind == COMMAND_STORE && !write_cost_is_small(root_of(call), &c->op, most_bytes))
@@ -168,7 +174,7 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
 struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
                                   api_write_replier *reply, struct api_result *out)
 {
-    struct memory_hold memory = {call->api->memory, 0};
+    struct memory_hold memory = {.budget = call->api->memory, .kind = HOLD_WRITE};
     if (!reserve(&memory, txn_need(call, txn), memory_write_most(memory.budget), out))
         return NULL;
     struct buf packed = {0};

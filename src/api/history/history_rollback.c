@@ -253,7 +253,7 @@ static enum v2_code plan_within_memory(const struct api_call *call, const struct
                                        struct rollback_change *r, struct rollback_steps **steps,
                                        struct buf *cause, struct api_result *out)
 {
-    struct memory_hold memory = {call->api->memory, 0};
+    struct memory_hold memory = {.budget = call->api->memory};
     size_t bytes = MEMORY_HOLD_SMALL;
     do {
         rollback_fini(&r->plan);

@@ -5,9 +5,10 @@
 #include "data/store/footprint.h"
 #include "data/store/node.h"
 
-#define NODE_JSON_BYTES  96   /* of a node in a result, without its key and value */
-#define SMALL_BYTES      2048 /* of the key, the new value and the old one together */
-#define SMALL_TREE_PARTS 64   /* of what one write may need; JSON can make that a tenth */
+#define NODE_JSON_BYTES 96   /* of a node in a result, without its key and value */
+#define SMALL_BYTES     2048 /* of the key, the new value and the old one together */
+/* A tree is small below this part of what one write may need. Even as JSON, it is then a tenth. */
+#define SMALL_TREE_PARTS 64
 
 static uint64_t result_bytes(const struct node *root, const struct store_op *op)
 {

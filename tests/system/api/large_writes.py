@@ -5,8 +5,10 @@
   large_writes.py [NAME ...]    all tests, or those named
 """
 import contextlib
+import json
 import resource
 import signal
+import socket
 import sys
 
 from bursts import CHANGES, TXN_KEYS, WATCHES, reader, sets, transact, watches
@@ -177,6 +179,17 @@ def test_a_rollback_takes_steps_that_fit():
         assert response.status == 507 and "`copse rollback --in-steps`" in response.json["cause"], response
         m.ctl("rollback", "--in-steps", "--to", str(index), "/c")
         same({m.get("/c/%d" % n) for n in range(30)}, {"\2" * 100000})
+
+
+def test_a_slow_reader_and_a_large_write_do_not_exclude_each_other():
+    with member(256) as m, m.connect(receive_bytes=4096) as slow:
+        fill(m, 40, TEXT * 200000, "/data")
+        slow.sendall(b"GET /v2/keys/data HTTP/1.0\r\n\r\n")
+        response = slow.makefile("rb")
+        received = response.read(500000)
+        same(put(m, b"\xff" * 9000000).status, 201)
+        slow.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 20)
+        same(len(json.loads((received + response.read()).partition(b"\r\n\r\n")[2])["node"]["nodes"]), 40)
 
 
 def test_large_results_arrive_whole():
