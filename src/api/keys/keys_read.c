@@ -10,6 +10,7 @@
 #include "api/common/listing.h"
 #include "api/common/reply.h"
 #include "api/keys/listing_cache.h"
+#include "base/json/jsonw.h"
 #include "base/proto/limits.h"
 #include "data/codec/render.h"
 #include "data/store/read.h"
@@ -92,6 +93,10 @@ static void show(const struct api_call *call, struct found *found, const struct 
         buf_span(&out->reply.body, view.value);
     else if (view.dir || k->scope.keys || k->has_at)
         list(call, found, k, out);
+    else if (view.value.len > MEMORY_HOLD_SMALL &&
+             !memory_has_room(call->api->memory, jsonw_str_bytes(view.value)))
+        api_try_later(&out->reply, "etcdserver: too many requests for the free memory: retry, add "
+                                   "the parameter raw, or raise --max-memory");
     else
         render_get_node(&out->reply.body, found->node, k->path,
                         engine_render_time(call->api->engine));

@@ -143,19 +143,34 @@ static size_t add_mixed(struct buf *b, const unsigned char *p, size_t at, size_t
     return at;
 }
 
-void jsonw_str(struct buf *b, struct span s)
+static inline void add_escaped(struct buf *b, struct span s)
 {
     const unsigned char *p = (const unsigned char *)s.ptr;
 
-    buf_reserve(b, s.len + 2);
-    buf_char(b, '"');
     for (size_t at = 0; at < s.len;) {
         size_t end = skip_clean(p, at, s.len);
 
         buf_add(b, p + at, end - at);
         at = end < s.len ? add_mixed(b, p, end, s.len) : end;
     }
+}
+
+void jsonw_str(struct buf *b, struct span s)
+{
+    buf_reserve(b, s.len + 2);
     buf_char(b, '"');
+    add_escaped(b, s);
+    buf_char(b, '"');
+}
+
+void jsonw_str_part(struct buf *b, struct span *rest, size_t bytes)
+{
+    size_t end = num_min(bytes, rest->len), most = num_min(end + 3, rest->len);
+
+    while (end < most && is_continuation((unsigned char)rest->ptr[end]))
+        end++;
+    add_escaped(b, span_make(rest->ptr, end));
+    *rest = span_from(*rest, end);
 }
 
 size_t jsonw_str_bytes(struct span s)

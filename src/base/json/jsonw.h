@@ -8,6 +8,9 @@
 /* A quoted string: < > & U+2028 U+2029 and controls escaped, each invalid UTF-8 byte as \ufffd. As
  * Go's encoding/json. */
 void jsonw_str(struct buf *b, struct span s);
+/* Takes about BYTES from the start of *REST, without splitting a character, and writes them as
+ * jsonw_str does, but without quotes. */
+void jsonw_str_part(struct buf *b, struct span *rest, size_t bytes);
 /* The length of what jsonw_str writes. */
 size_t jsonw_str_bytes(struct span s);
 /* As jsonw_str, with escapes only where JSON asks for them. S is UTF-8. */

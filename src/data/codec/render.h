@@ -46,8 +46,8 @@ struct render_scope {
 struct render_get *render_get_new(const struct node *node, struct span path,
                                   const struct render_scope *scope, struct render_time time);
 /* Appends at least one byte (as lines: unless there is none left) and goes on until MAX bytes were
- * appended, and to the end of the node that it is at then; true when more is left. Not to be called
- * again after false. */
+ * appended, and to the end of the node or the part of a long value that it is at then; true when
+ * more is left. Not to be called again after false. */
 bool render_get_more(struct render_get *g, struct buf *b, size_t max);
 void render_get_free(struct render_get *g);
 /* The whole answer for a node alone, without what is in it (no state needed, nothing allocated but

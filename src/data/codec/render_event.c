@@ -35,8 +35,12 @@ void render_node_head(struct buf *b, struct span key, const struct node_view *n,
         buf_lit(b, ",\"value\":");
         jsonw_str(b, n->value);
     }
-    if (n->expires_ns == 0)
-        return;
+    if (n->expires_ns != 0)
+        render_node_expiry(b, n, time);
+}
+
+void render_node_expiry(struct buf *b, const struct node_view *n, struct render_time time)
+{
     buf_lit(b, ",\"expiration\":");
     /* wraps, as sums of times do in etcd */
     jsonw_time(b, (int64_t)((uint64_t)n->expires_ns + (uint64_t)time.wall_offset_ns));

@@ -4,6 +4,7 @@
  * that shows. */
 #include "data/codec/render.h"
 
+#include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/url.h"
 #include "base/put.h"
@@ -12,6 +13,9 @@
 #include "data/store/path.h"
 
 #include <inttypes.h>
+
+/* A longer value is rendered in parts, because JSON can make it six times larger. */
+#define VALUE_PART_BYTES 8192
 
 struct level {
     struct read_cursor cursor;
@@ -29,6 +33,7 @@ struct render_get {
     struct buf key; /* of the current node; empty for the root */
     struct level *levels;
     size_t n_levels;
+    struct node_view unfinished; /* a key with a long value; `value` is what is left of that */
     char names[]; /* of the scope */
 };
 
@@ -108,6 +113,26 @@ static void add_head_with_sizes(struct render_get *g, struct buf *b, const struc
     }
 }
 
+static void begin_long_value(struct render_get *g, struct buf *b, const struct node_view *view)
+{
+    render_node_head(b, buf_as_span(&g->key), &(struct node_view){0}, false, g->time);
+    buf_lit(b, ",\"value\":\"");
+    g->unfinished = *view;
+}
+
+static void continue_long_value(struct render_get *g, struct buf *b)
+{
+    struct node_view *view = &g->unfinished;
+
+    jsonw_str_part(b, &view->value, VALUE_PART_BYTES);
+    if (view->value.len > 0)
+        return;
+    buf_char(b, '"');
+    if (view->expires_ns != 0)
+        render_node_expiry(b, view, g->time);
+    render_node_tail(b, view->modified, view->created);
+}
+
 /* Writes the node named by g->key; a directory stays open, for its children, when its level is
  * shown. */
 static void add_node(struct render_get *g, struct buf *b, const struct node *n)
@@ -120,6 +145,10 @@ static void add_node(struct render_get *g, struct buf *b, const struct node *n)
     if (g->scope.no_ttl)
         g->time.now_ns = view.expires_ns; /* a ttl of 0 is left out */
 
+    if (view.value.len > VALUE_PART_BYTES && !g->scope.keys && !g->scope.lines && !g->scope.sizes) {
+        begin_long_value(g, b, &view);
+        return;
+    }
     if (g->scope.sizes)
         add_head_with_sizes(g, b, n, &view);
     else if (!g->scope.lines)
@@ -200,17 +229,20 @@ bool render_get_more(struct render_get *g, struct buf *b, size_t max)
 {
     size_t before = b->len;
 
-    CP_ASSERT(!g->started || g->n_levels > 0);
+    CP_ASSERT(!g->started || g->n_levels > 0 || g->unfinished.value.len > 0);
     if (!g->started) {
         g->started = true;
         if (!g->scope.lines)
             buf_lit(b, "{\"action\":\"get\",\"node\":");
         add_node(g, b, g->top);
     }
-    while (g->n_levels > 0) {
+    while (g->n_levels > 0 || g->unfinished.value.len > 0) {
         if (b->len > before && b->len - before >= max)
             return true;
-        step(g, b);
+        if (g->unfinished.value.len > 0)
+            continue_long_value(g, b);
+        else
+            step(g, b);
     }
     if (!g->scope.lines)
         buf_lit(b, "}\n");

@@ -5,7 +5,7 @@
   large_writes.py [NAME ...]    all tests, or those named
 """
 import contextlib
-import json
+import random
 import resource
 import signal
 import socket
@@ -184,12 +184,24 @@ def test_a_rollback_takes_steps_that_fit():
 def test_a_slow_reader_and_a_large_write_do_not_exclude_each_other():
     with member(256) as m, m.connect(receive_bytes=4096) as slow:
         fill(m, 40, TEXT * 200000, "/data")
-        slow.sendall(b"GET /v2/keys/data HTTP/1.0\r\n\r\n")
+        slow.sendall(b"GET /v2/backup HTTP/1.0\r\n\r\n")
         response = slow.makefile("rb")
         received = response.read(500000)
         same(put(m, b"\xff" * 9000000).status, 201)
         slow.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 20)
-        same(len(json.loads((received + response.read()).partition(b"\r\n\r\n")[2])["node"]["nodes"]), 40)
+        assert len(received + response.read()) > 40 * 200000, "the backup was cut off"
+
+
+def test_reading_a_binary_value_beside_watches_and_data():
+    """A listing renders it in parts, and a read of the key alone may have to wait for memory."""
+    with member(64) as m:
+        same(m.ask("PUT", "/v2/keys/c/k?raw&ttl=3600", random.Random(1).randbytes(4000000)).status, 201)
+        node = wait_for(lambda: m.read("/v2/keys/c/k"), "no room to read")["node"]
+        with watches(m, [OTHER] * 600):
+            fill(m, 14, TEXT * 500000, "/data")
+            assert m.ask("GET", "/v2/keys/c/k").status in (200, 503)
+            listed, = m.read("/v2/keys/c")["node"]["nodes"]
+            assert list(listed) == list(node) and dict(listed, ttl=0) == dict(node, ttl=0)
 
 
 def test_large_results_arrive_whole():

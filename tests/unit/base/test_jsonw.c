@@ -125,6 +125,11 @@ TEST(strings_as_a_slow_writer)
         slow_str(&want, span_make(text, n));
         ck_assert_span_eq(buf_as_span(&got), buf_as_span(&want), "random text");
         ck_assert_uint_eq(jsonw_str_bytes(span_make(text, n)), want.len);
+        got.len = 1; /* the quote */
+        for (struct span rest = span_make(text, n); rest.len > 0;)
+            jsonw_str_part(&got, &rest, 1 + (size_t)round % 5);
+        buf_char(&got, '"');
+        ck_assert_span_eq(buf_as_span(&got), buf_as_span(&want), "in parts");
     }
     buf_fini(&got);
     buf_fini(&want);
