@@ -39,7 +39,7 @@ static bool changes_keys(enum command_kind kind)
 /* What a write needs beyond the body of its request. */
 struct need {
     uint64_t bytes;
-    uint64_t line_bytes;  /* of its largest value, in the snapshot that a large write makes due */
+    uint64_t line_bytes;  /* at most, for its largest value in the snapshot that it makes due */
     uint64_t freed_bytes; /* resident now, and freed before it is applied */
 };
 

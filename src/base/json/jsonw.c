@@ -192,13 +192,11 @@ size_t jsonw_str_bytes(struct span s)
     return bytes;
 }
 
-void jsonw_text(struct buf *b, struct span s)
+void jsonw_text_part(struct buf *b, struct span s)
 {
     const unsigned char *p = (const unsigned char *)s.ptr;
     size_t run = 0; /* first byte not yet written */
 
-    buf_reserve(b, s.len + 2);
-    buf_char(b, '"');
     for (size_t at = 0; (at = skip_clean(p, at, s.len)) < s.len; at++) {
         if (p[at] >= 0x20 && p[at] != '"' && p[at] != '\\')
             continue;
@@ -207,6 +205,13 @@ void jsonw_text(struct buf *b, struct span s)
         run = at + 1;
     }
     buf_span(b, span_from(s, run));
+}
+
+void jsonw_text(struct buf *b, struct span s)
+{
+    buf_reserve(b, s.len + 2);
+    buf_char(b, '"');
+    jsonw_text_part(b, s);
     buf_char(b, '"');
 }
 

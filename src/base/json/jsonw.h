@@ -15,6 +15,8 @@ void jsonw_str_part(struct buf *b, struct span *rest, size_t bytes);
 size_t jsonw_str_bytes(struct span s);
 /* As jsonw_str, with escapes only where JSON asks for them. S is UTF-8. */
 void jsonw_text(struct buf *b, struct span s);
+/* The same without quotes, for any part of such a text. */
+void jsonw_text_part(struct buf *b, struct span s);
 bool jsonw_is_utf8(struct span s);
 /* The number of bytes at the start of S that are ASCII, and need no escape in any JSON string. */
 size_t jsonw_clean_bytes(struct span s);

@@ -99,8 +99,9 @@ struct dump *dump_new(const struct dump_head *head, const struct version *v,
 void dump_leases(struct dump *d, struct lease_list *leases);
 /* Shares the trials of that version, in the same way. */
 void dump_trials(struct dump *d, const struct trial_table *trials);
-/* Appends lines until MAX bytes were appended, and to the end of the line it is at then; true when
- * more is left. Not to be called again after false. Any one thread. */
+/* Appends lines until MAX bytes were appended, and to the end of the line or the part of a long
+ * value that it is at then; true when more is left. Not to be called again after false. Any one
+ * thread. */
 bool dump_more(struct dump *d, struct buf *out, size_t max);
 /* Of a whole line, newline not included: takes out what a password could be guessed from. */
 void dump_redact(struct buf *line);

@@ -2,10 +2,10 @@
 
 #include "data/store/node.h"
 
-void dump_write_node(struct buf *b, struct span path, const struct node *n)
+static void write_without_value(struct buf *b, struct span path, const struct node *n)
 {
     bool dir = node_is_dir(n);
-    buf_reserve(b, 128 + path.len + n->value_len);
+    buf_reserve(b, 128 + path.len);
     buf_span(b, dir ? SPAN("{\"dir") : SPAN("{\"file"));
     lines_bytes(b, path);
     buf_lit(b, ",\"c\":");
@@ -23,7 +23,19 @@ void dump_write_node(struct buf *b, struct span path, const struct node *n)
     if (dir) {
         buf_lit(b, ",\"t\":");
         buf_u64(b, node_body(n)->tree);
-    } else {
+    }
+}
+
+void dump_begin_text_node(struct buf *b, struct span path, const struct node *n)
+{
+    write_without_value(b, path, n);
+    buf_lit(b, ",\"v\":\"");
+}
+
+void dump_write_node(struct buf *b, struct span path, const struct node *n)
+{
+    write_without_value(b, path, n);
+    if (!node_is_dir(n)) {
         buf_lit(b, ",\"v");
         lines_bytes(b, node_value(n));
     }

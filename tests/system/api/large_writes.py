@@ -5,10 +5,12 @@
   large_writes.py [NAME ...]    all tests, or those named
 """
 import contextlib
+import pathlib
 import random
 import resource
 import signal
 import socket
+import subprocess
 import sys
 
 from bursts import CHANGES, TXN_KEYS, WATCHES, reader, sets, transact, watches
@@ -17,6 +19,7 @@ from watch_many import same
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
+from lib.released_program import NEWEST, released_program
 
 TEXT, BINARY = "v", "\1"  # one and six bytes of JSON
 OTHER = "tree=/other&since=now"
@@ -183,7 +186,7 @@ def test_a_rollback_takes_steps_that_fit():
 
 def test_a_slow_reader_and_a_large_write_do_not_exclude_each_other():
     with member(256) as m, m.connect(receive_bytes=4096) as slow:
-        fill(m, 40, TEXT * 200000, "/data")
+        fill(m, 40, b"\xff" * 200000, "/data")
         slow.sendall(b"GET /v2/backup HTTP/1.0\r\n\r\n")
         response = slow.makefile("rb")
         received = response.read(500000)
@@ -202,6 +205,18 @@ def test_reading_a_binary_value_beside_watches_and_data():
             assert m.ask("GET", "/v2/keys/c/k").status in (200, 503)
             listed, = m.read("/v2/keys/c")["node"]["nodes"]
             assert list(listed) == list(node) and dict(listed, ttl=0) == dict(node, ttl=0)
+
+
+def test_a_backup_of_control_characters():
+    """Its lines are written in parts, which an earlier release reads as before."""
+    with member(64) as m:
+        same(put(m, (BINARY * 98 + "\u20ac") * 30000).status, 201)
+        with watches(m, [OTHER] * 600):
+            fill(m, 16, TEXT * 500000, "/data")
+            backup = pathlib.Path(m.dir, "backup")
+            backup.write_bytes(m.ask("GET", "/v2/backup").body)
+        assert ("\\u0001" * 98 + "\u20ac") * 30000 in backup.read_text(encoding="utf-8")
+        subprocess.run([released_program(NEWEST), "verify", backup], check=True)
 
 
 def test_large_results_arrive_whole():
