@@ -24,6 +24,8 @@ struct watch_state {
     const struct version *version;
     struct render_time time;
     bool framed, value64, hidden;
+    struct memory_budget *memory;
+    bool lacks_room;
     const struct watcher **roots; /* in path order */
     unsigned n_roots;
     struct buf path; /* of the node written last; empty: the root of the tree */
@@ -102,11 +104,25 @@ void watch_state_free(struct watch_state *s)
     mem_free(s);
 }
 
+/* The line is in memory twice, while it is copied into the queue. */
+static bool has_room_for(const struct watch_state *s, struct span value)
+{
+    if (value.len <= MEMORY_HOLD_SMALL)
+        return true;
+    size_t base64_bytes = s->value64 && !jsonw_is_utf8(value) ? value.len / 3 * 4 : 0;
+    return memory_has_room(s->memory, 2 * (jsonw_str_bytes(value) + base64_bytes));
+}
+
 /* The node at s->path, and next what is in it. */
 static void add_node(struct watch_state *s, struct buf *b, const struct node *n, bool recursive)
 {
     struct node_view view;
     node_view(n, &view);
+    if (!has_room_for(s, view.value)) {
+        s->lacks_room = true;
+        s->n_levels = 0;
+        return;
+    }
     if (s->path.len > 0) {
         if (s->framed)
             buf_lit(b, "data: ");
@@ -175,8 +191,15 @@ static void step_dir(struct watch_state *s, struct buf *b)
         add_node(s, b, n, true);
 }
 
-bool watch_state_more(struct watch_state *s, struct buf *b, size_t max)
+bool watch_state_lacks_room(const struct watch_state *s)
 {
+    return s->lacks_room;
+}
+
+bool watch_state_more(struct watch_state *s, struct buf *b, size_t max,
+                      struct memory_budget *memory)
+{
+    s->memory = memory;
     size_t before = b->len;
     for (unsigned steps = 0; s->n_levels > 0 && b->len - before < max && steps < STEPS_MAX;) {
         steps = b->len > before ? 0 : steps + 1;

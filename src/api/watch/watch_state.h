@@ -3,6 +3,7 @@
  * the caller keeps pinned. */
 #pragma once
 
+#include "base/memory_budget.h"
 #include "data/codec/render.h"
 #include "data/store/read.h"
 #include "data/watch/hub.h"
@@ -15,8 +16,11 @@ struct watch_state;
 struct watch_state *watch_state_new(const struct version *v, const struct subscription *s,
                                     struct render_time time, bool framed, bool value64);
 /* Appends lines until MAX bytes were appended, and to the end of the line it is at then; true when
- * there may be more, even if nothing was appended. */
-bool watch_state_more(struct watch_state *s, struct buf *b, size_t max);
+ * there may be more, even if nothing was appended. It ends early at a value that MEMORY has no room
+ * for. Then watch_state_lacks_room is true, and the state must not be used. */
+bool watch_state_more(struct watch_state *s, struct buf *b, size_t max,
+                      struct memory_budget *memory);
+bool watch_state_lacks_room(const struct watch_state *s);
 /* The memory of the walk, which grows with the depth of the tree. NULL has none. */
 size_t watch_state_bytes(const struct watch_state *s);
 /* NULL is fine. */

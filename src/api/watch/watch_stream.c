@@ -220,7 +220,8 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
 
     read_state(s, v);
 
-    bool large = watch_state_more(s->state, &text, SMALL_BYTES);
+    bool large = watch_state_more(s->state, &text, SMALL_BYTES, s->memory.budget);
+    bool lacks_room = watch_state_lacks_room(s->state);
 
     store_unpin(store, s->slot);
     free_state(s);
@@ -228,7 +229,7 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
         s->pin = keep_version(s, now_s);
     if (!allowed) {
         watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
-    } else if (large && (s->pin == NULL || engine_is_loading(s->engine))) {
+    } else if (lacks_room || (large && (s->pin == NULL || engine_is_loading(s->engine)))) {
         watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
     } else if (large || hold_line(s, text.len)) {
         s->head.code = V2_OK;
@@ -247,9 +248,11 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
 static void add_piece(struct watch_stream *s)
 {
     struct buf text = {0};
-    bool more = watch_state_more(s->state, &text, PIECE_BYTES);
+    bool more = watch_state_more(s->state, &text, PIECE_BYTES, s->memory.budget);
 
-    if (hold_line(s, text.len)) {
+    if (watch_state_lacks_room(s->state)) {
+        watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+    } else if (hold_line(s, text.len)) {
         add_text(s, &text);
         if (!more)
             end_state(s, version_index(s->pin->version));

@@ -196,13 +196,18 @@ def test_a_slow_reader_and_a_large_write_do_not_exclude_each_other():
 
 
 def test_reading_a_binary_value_beside_watches_and_data():
-    """A listing renders it in parts, and a read of the key alone may have to wait for memory."""
+    """A listing renders it in parts, and a read of the key alone or a watch may have to wait for memory."""
     with member(64) as m:
         same(m.ask("PUT", "/v2/keys/c/k?raw&ttl=3600", random.Random(1).randbytes(4000000)).status, 201)
         node = wait_for(lambda: m.read("/v2/keys/c/k"), "no room to read")["node"]
-        with watches(m, [OTHER] * 600):
+        with watches(m, [OTHER] * 450):
             fill(m, 14, TEXT * 500000, "/data")
             assert m.ask("GET", "/v2/keys/c/k").status in (200, 503)
+            same(m.ask("GET", "/v2/watch?key=/data/0&timeout=0").status, 200)
+            same(m.ask("GET", "/v2/watch?tree=/c&value64=true&timeout=0").status, 503)
+            m.put("/b", TEXT * 300000)  # so that the response has begun
+            state = m.try_ask("GET", "/v2/watch?key=/b&tree=/c&value64=true&timeout=0").text
+            assert '"sync"' not in state and "too many requests" in state[-200:], state[-200:]
             listed, = m.read("/v2/keys/c")["node"]["nodes"]
             assert list(listed) == list(node) and dict(listed, ttl=0) == dict(node, ttl=0)
 
