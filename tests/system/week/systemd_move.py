@@ -62,6 +62,8 @@ postgresql:
   bin_dir: {programs}
   authentication: {{superuser: {{username: postgres}}, replication: {{username: replicator}}}}
   parameters: {{shared_buffers: 16MB}}
+  # When both hosts reboot at once, the replica can miss the last checkpoint and still become the primary.
+  remove_data_directory_on_diverged_timelines: true
 """
 PSQL = "psql -XqtA 'host=m1,m2 user=postgres target_session_attrs=read-write connect_timeout=30' -c "
 
