@@ -17,6 +17,8 @@ from lib.harness import wait_for
 from lib.loop import Loop, looping
 from lib.member import copse
 
+ROOM_MIB = 160  # a long run reaches log segments of 32 MiB, and only the filler may make a disk full
+
 
 class Writer(Loop):
     """Writes keys of its own through a member, one after the other."""
@@ -104,4 +106,4 @@ def inside(top):
 
 
 if __name__ == "__main__":
-    sys.exit(inside(os.environ[full.INSIDE]) if full.INSIDE in os.environ else full.enter(__file__, 3))
+    sys.exit(inside(os.environ[full.INSIDE]) if full.INSIDE in os.environ else full.enter(__file__, 3, ROOM_MIB))

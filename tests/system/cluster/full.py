@@ -23,14 +23,14 @@ INSIDE = "COPSE_TEST_INSIDE"
 SKIPPED = 77
 
 
-def enter(program, disks=1):
+def enter(program, disks=1, room_mib=ROOM_MIB):
     """Starts PROGRAM anew where it may mount, on a small file system that INSIDE names, or with several: 1 and so on in
     that. Gives the exit code."""
     check_names(sys.argv[1:])
     top = tempfile.mkdtemp(prefix="copse-full-")
-    mount = 'mount -t tmpfs -o size=%dm copse-test "$0"' % ROOM_MIB
+    mount = 'mount -t tmpfs -o size=%dm copse-test "$0"' % room_mib
     for i in range(1, disks + 1 if disks > 1 else 1):
-        mount += ' && mkdir "$0/%d" && mount -t tmpfs -o size=%dm copse-test "$0/%d"' % (i, ROOM_MIB, i)
+        mount += ' && mkdir "$0/%d" && mount -t tmpfs -o size=%dm copse-test "$0/%d"' % (i, room_mib, i)
     mount += ' && exec "$@"'
     may = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", mount, top]
     try:
