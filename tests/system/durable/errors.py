@@ -14,7 +14,7 @@ from lib.harness import run
 from system.durable import fail_at_step, syncs
 from system.durable.bench import Bench, Traced
 from system.durable.disk import LEFTOVER, OPTIONAL, SILENT, is_excused
-from system.durable.system_calls import needs_tracing
+from system.durable.system_calls import Call, needs_tracing
 
 FAILING = {"write", "pwrite64", "fallocate", "fsync", "fdatasync", "sync_file_range", "rename"}
 NEIGHBOURS = 2  # on each side of a call
@@ -73,8 +73,10 @@ def faults_of(calls, failed):
 
 def file_of_fault(calls):
     """If the sync of a directory has failed, that is the file which has just got or lost its name there. Also returns what it must be
-    excused from if the command succeeds."""
-    before, fault = next((calls[at - 1], call) for at, call in enumerate(calls) if call.kind == "fault")
+    excused from if the command succeeds. Calls of other threads can come between the two."""
+    fault = next(call for call in calls if call.kind == "fault")
+    own = [call for call in calls if call.thread == fault.thread]
+    before = own[max(own.index(fault) - 1, 0)]
     changed = {"rename": before.to, "remove": before.path}.get(before.kind, "")
     if os.path.dirname(changed) != fault.path:
         return fault.path, OPTIONAL
@@ -137,7 +139,14 @@ class FailingBench(Bench):
         return self.with_each_fault(lambda: Bench.serve(self, life, m, doubts), serve_failing, self.failed_in_members)
 
 
+def test_another_thread_does_not_hide_the_file_of_a_fault(_):
+    calls = [Call("rename", "renameat2", 1, 0, 0, "state/machine.new", "state/machine"), Call("send", "sendto", 2, 1, 1),
+             Call("fault", "fsync", 1, 2, 2, "state")]
+    assert file_of_fault(calls) == ("state/machine", OPTIONAL)
+
+
 if __name__ == "__main__":
     needs_tracing()
+    cases = [f for name, f in {**vars(syncs), **globals()}.items() if name.startswith("test_")]
     with fail_at_step.compiled() as built:
-        sys.exit(run([f for name, f in vars(syncs).items() if name.startswith("test_")], jobs=4, each=lambda: FailingBench(built)))
+        sys.exit(run(cases, jobs=4, each=lambda: FailingBench(built)))
