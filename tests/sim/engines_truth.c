@@ -331,8 +331,10 @@ static uint64_t hash_past(const struct version *v, uint64_t h)
 {
     struct dump_past past = {.past = version_past(v)};
     struct buf lines = {0};
-    while (dump_past_line(&past, &lines))
-        continue;
+    struct node_rest rest = {0};
+    while (dump_past_line(&past, &lines, &rest))
+        while (rest.value.len > 0)
+            dump_continue_node(&lines, &rest);
     h = sim_hash(h, buf_as_span(&lines));
     buf_fini(&lines);
     dump_past_fini(&past);

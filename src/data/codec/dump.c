@@ -1,9 +1,7 @@
 #include "data/codec/dump.h"
 
 #include "base/crc32c.h"
-#include "base/json/jsonw.h"
 #include "base/mem.h"
-#include "base/num.h"
 #include "data/codec/dump_accounts.h"
 #include "data/codec/dump_head.h"
 #include "data/codec/dump_leases.h"
@@ -12,9 +10,6 @@
 #include "data/codec/trial.h"
 #include "data/store/node.h"
 #include "data/store/walk.h"
-
-/* A longer text is written in parts, because escapes can make it six times larger. */
-#define TEXT_PART_BYTES 8192
 
 struct dump {
     const struct node *root;
@@ -29,7 +24,7 @@ struct dump {
     struct event_cursor event;                                   /* the next one */
     enum { DUMPING_HEAD, DUMPING_ACCOUNTS, DUMPING_NODES } part; /* nodes, and all behind them */
     struct walk nodes;
-    struct span rest; /* of the value of the last node */
+    struct node_rest rest;
     struct dump_past past;
     struct lines_sums sums;
 };
@@ -87,24 +82,8 @@ void dump_free(struct dump *d)
 
 static void add_node(struct dump *d, struct buf *b, struct span path, const struct node *n)
 {
-    if (n->value_len > TEXT_PART_BYTES && jsonw_is_utf8(node_value(n))) {
-        dump_begin_text_node(b, path, n);
-        d->rest = node_value(n);
-    } else {
-        dump_write_node(b, path, n);
-        buf_char(b, '\n');
-    }
+    dump_write_node(b, path, n, SPAN("\n"), &d->rest);
     d->sums.bytes += n->name_len + (uint64_t)n->value_len;
-}
-
-static void continue_value(struct dump *d, struct buf *b)
-{
-    size_t bytes = num_min(d->rest.len, TEXT_PART_BYTES);
-
-    jsonw_text_part(b, span_make(d->rest.ptr, bytes));
-    d->rest = span_from(d->rest, bytes);
-    if (d->rest.len == 0)
-        buf_lit(b, "\"}\n");
 }
 
 /* The next node; false when there is none. */
@@ -199,7 +178,7 @@ static bool step(struct dump *d, struct buf *b)
         trial_write_line(b, &d->trials.records[d->trials_done++]);
         return true;
     }
-    if (dump_past_line(&d->past, b))
+    if (dump_past_line(&d->past, b, &d->rest))
         return true;
     const struct event *e;
 
@@ -220,8 +199,8 @@ bool dump_more(struct dump *d, struct buf *out, size_t max)
     bool more = true;
 
     do {
-        if (d->rest.len > 0) {
-            continue_value(d, out);
+        if (d->rest.value.len > 0) {
+            dump_continue_node(out, &d->rest);
         } else {
             more = step(d, out);
             d->sums.lines += more;

@@ -1,6 +1,11 @@
 #include "data/codec/dump_node.h"
 
+#include "base/base64.h"
+#include "base/json/jsonw.h"
+#include "base/num.h"
 #include "data/store/node.h"
+
+#define PART_BYTES 8190 /* a multiple of three, so that base64 pads only the last part */
 
 static void write_without_value(struct buf *b, struct span path, const struct node *n)
 {
@@ -26,20 +31,37 @@ static void write_without_value(struct buf *b, struct span path, const struct no
     }
 }
 
-void dump_begin_text_node(struct buf *b, struct span path, const struct node *n)
-{
-    write_without_value(b, path, n);
-    buf_lit(b, ",\"v\":\"");
-}
-
-void dump_write_node(struct buf *b, struct span path, const struct node *n)
+void dump_write_node(struct buf *b, struct span path, const struct node *n, struct span end,
+                     struct node_rest *rest)
 {
     write_without_value(b, path, n);
     if (!node_is_dir(n)) {
+        struct span value = node_value(n);
         buf_lit(b, ",\"v");
-        lines_bytes(b, node_value(n));
+        if (value.len > PART_BYTES) {
+            *rest = (struct node_rest){.value = value, .end = end, .is_text = jsonw_is_utf8(value)};
+            buf_span(b, rest->is_text ? SPAN("\":\"") : SPAN("64\":\""));
+            return;
+        }
+        lines_bytes(b, value);
     }
     buf_char(b, '}');
+    buf_span(b, end);
+}
+
+void dump_continue_node(struct buf *b, struct node_rest *rest)
+{
+    struct span part = span_make(rest->value.ptr, num_min(rest->value.len, PART_BYTES));
+
+    if (rest->is_text)
+        jsonw_text_part(b, part);
+    else
+        base64_encode(b, part);
+    rest->value = span_from(rest->value, part.len);
+    if (rest->value.len == 0) {
+        buf_lit(b, "\"}");
+        buf_span(b, rest->end);
+    }
 }
 
 /* A node's numbers, behind its path. */

@@ -1,6 +1,5 @@
 #include "data/codec/dump_past.h"
 
-#include "data/codec/dump_node.h"
 #include "data/store/node.h"
 
 #include <inttypes.h>
@@ -39,23 +38,23 @@ static void write_gap(struct buf *b, const struct past_gap *gap)
         gap->from, gap->to, gap->from_ns, gap->to_ns);
 }
 
-static bool write_next_node(struct dump_past *d, struct buf *b)
+static bool write_next_node(struct dump_past *d, struct buf *b, struct node_rest *rest)
 {
     const struct node *n = d->written != NULL ? d->written : past_copies_next(&d->copies);
     if (n == NULL)
         return false;
     buf_span(b, d->written != NULL ? SPAN("{\"wrote\":") : SPAN("{\"was\":"));
-    dump_write_node(b, buf_as_span(&d->copies.path), n);
-    buf_span(b, node_is_tied(n) ? SPAN(",\"tied\":true}\n") : SPAN("}\n"));
+    struct span end = node_is_tied(n) ? SPAN(",\"tied\":true}\n") : SPAN("}\n");
+    dump_write_node(b, buf_as_span(&d->copies.path), n, end, rest);
     d->written = NULL;
     return true;
 }
 
-bool dump_past_line(struct dump_past *d, struct buf *b)
+bool dump_past_line(struct dump_past *d, struct buf *b, struct node_rest *rest)
 {
     if (d->past == NULL)
         return false;
-    if (write_next_node(d, b))
+    if (write_next_node(d, b, rest))
         return true;
     const struct past_rule *rule = d->rules_done > 0 ? d->past->rules[d->rules_done - 1] : NULL;
     if (rule != NULL && d->changes_done < rule->n_changes) {

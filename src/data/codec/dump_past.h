@@ -11,6 +11,7 @@
  *       after all rules: the fields of struct past_gap */
 #pragma once
 
+#include "data/codec/dump_node.h"
 #include "data/store/history/past.h"
 
 /* Starts zeroed but for `past`, which may be NULL. */
@@ -22,6 +23,6 @@ struct dump_past {
     struct past_copies copies;
 };
 
-/* Appends one line. Returns false if none is left. */
-bool dump_past_line(struct dump_past *d, struct buf *b);
+/* Appends one line, except for what it leaves to REST. Returns false if none is left. */
+bool dump_past_line(struct dump_past *d, struct buf *b, struct node_rest *rest);
 void dump_past_fini(struct dump_past *d);

@@ -224,6 +224,26 @@ def test_a_backup_of_control_characters():
         subprocess.run([released_program(NEWEST), "verify", backup], check=True)
 
 
+def test_a_backup_of_large_values_in_the_key_history():
+    values = BINARY.encode() * 3000000, random.Random(1).randbytes(100001)
+    with member(64) as m:
+        same(m.ask("PUT", "/v2/history/c").status, 201)
+        for n, value in enumerate(values):
+            insist(put, m, value, "/c/%d" % n)
+        index = m.index()
+        same(m.ask("DELETE", "/v2/keys/c?recursive=true").status, 200)
+        with watches(m, [OTHER] * 600):
+            fill(m, 10, TEXT * 500000, "/data")
+            backup = pathlib.Path(m.dir, "backup")
+            backup.write_bytes(m.ask("GET", "/v2/backup").body)
+        subprocess.run([released_program(NEWEST), "verify", backup], check=True)
+        assert m.resident_kib("VmHWM") <= 64 * 1024, m.resident_kib("VmHWM")
+        m.stop()
+        m.start()
+        for n, value in enumerate(values):
+            assert m.ask("GET", "/v2/keys/c/%d?raw&at=%d" % (n, index)).body == value
+
+
 def test_large_results_arrive_whole():
     """They are sent in pieces, which end inside results and between them."""
     with member(256) as m:
