@@ -41,6 +41,7 @@ struct memory_budget {
     atomic_bool wants_pins_back;          /* the engine writes */
     atomic_size_t held_bytes[HOLD_KINDS]; /* by all of struct memory_hold */
     atomic_size_t promised_bytes;         /* buffers of connections that are not resident yet */
+    _Atomic uint64_t refused_writes;      /* with HTTP 507, since the start */
     /* memory_budget_measured writes: */
     _Atomic uint64_t
         data_limit_bytes; /* memory_data_limit(), or less if the process is too large */

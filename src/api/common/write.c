@@ -86,8 +86,13 @@ static struct need txn_need(const struct api_call *call, const struct txn *t)
     return most;
 }
 
-static void refuse_too_large(uint64_t bytes, uint64_t most_bytes, struct api_reply *out)
+static void refuse_too_large(struct memory_budget *budget, uint64_t bytes, uint64_t most_bytes,
+                             struct api_reply *out)
 {
+    atomic_fetch_add(&budget->refused_writes, 1);
+    log_seldom(LOG_WARN, "memory.write_too_large", LOG_U("needs_bytes", bytes),
+               LOG_U("limit_bytes", most_bytes), LOG_S("effect", "the write is refused"),
+               LOG_S("do", "write less at a time, or raise --max-memory of the smallest member"));
     struct buf cause = {0};
     buf_printf(&cause,
                "this write needs %.1f MiB of memory for its new and old values, and the smallest "
@@ -117,7 +122,7 @@ static bool reserve(struct memory_hold *memory, struct need need, size_t most_by
     /* The largest writes exclude each other, but leave a part of the share to smaller ones. */
     size_t held_bytes = num_min(need.bytes, memory_share(memory->budget, SHARE_HELD) / 4 * 3);
     if (need.bytes > most_bytes)
-        refuse_too_large(need.bytes, most_bytes, &out->reply);
+        refuse_too_large(memory->budget, need.bytes, most_bytes, &out->reply);
     else if (!memory_hold(memory, held_bytes))
         api_no_room(&out->reply, false);
     else if (!memory_admit_write(memory->budget, more_bytes))

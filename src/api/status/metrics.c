@@ -93,7 +93,8 @@ static void disk(struct buf *b, const struct engine_figures *f)
                  f->now[FIGURE_SNAPSHOT_RUNNING]);
 }
 
-static void memory(struct buf *b, const struct engine_figures *f)
+static void memory(struct buf *b, const struct engine_figures *f,
+                   const struct memory_budget *budget)
 {
     metric_gauge(b, "copse_memory_limit_bytes",
                  "The memory that this member stays within: --max-memory.", f->memory_limit_bytes);
@@ -102,8 +103,8 @@ static void memory(struct buf *b, const struct engine_figures *f)
     metric_gauge(b, "copse_data_limit_bytes", "Writes that grow the data beyond this are refused.",
                  f->data_limit_bytes);
     metric_counter(b, "copse_memory_refused_writes_total",
-                   "Writes that this member, as leader, refused for lack of memory.",
-                   f->now[FIGURE_NO_MEMORY]);
+                   "Writes that this member refused with HTTP 507 for lack of memory.",
+                   budget != NULL ? atomic_load(&budget->refused_writes) : 0);
     metric_gauge(b, "copse_writes_slowed", "1 if writes wait for a snapshot or for slow readers.",
                  f->now[FIGURE_SLOWED]);
 }
@@ -234,7 +235,7 @@ void metrics_handle(const struct api_call *call, struct api_result *out)
     server(b, e, &f);
     followers(b, e);
     disk(b, &f);
-    memory(b, &f);
+    memory(b, &f, call->api->memory);
     store(b, e, &f);
     leases(b, e, &f);
     if (call->api->guard != NULL)

@@ -425,7 +425,6 @@ void engine_publish(struct engine *e)
     set(e, FIGURE_COMMITTED, consensus_commit_index(e->env.consensus));
     set(e, FIGURE_APPLIED, e->state.index);
     set(e, FIGURE_FAILED, e->writes.failed);
-    set(e, FIGURE_NO_MEMORY, e->admission.refused);
     set(e, FIGURE_SLOWED, e->memory_use.slows_writes);
     set(e, FIGURE_PENDING, e->writes.waiting.waits);
     set(e, FIGURE_LEADER_CHANGES, e->leadership.elections);

@@ -25,7 +25,6 @@ enum engine_figure {
     FIGURE_APPLIED,        /* and of the last one that is applied */
     FIGURE_PENDING,        /* writes that wait for their entry */
     FIGURE_FAILED,         /* writes that were given up, since the start */
-    FIGURE_NO_MEMORY,      /* writes refused as leader, since the start */
     FIGURE_SLOWED,         /* 1: writes wait for a snapshot or for slow readers */
     FIGURE_LEADER_CHANGES, /* since the start */
     FIGURE_IS_LEADER,

@@ -128,7 +128,7 @@ enum admission_verdict admission_judge(struct admission *a, struct blob *command
         command_mark_memory_full(command); /* only its own change does not fit */
         why->needed_bytes = data_bytes;
     } else if (lacks_room) {
-        a->refused++;
+        atomic_fetch_add(&env->memory->refused_writes, 1);
         log_seldom(
             LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),
             LOG_U("data_bytes", why->data_bytes), LOG_U("data_limit_bytes", why->data_limit_bytes),

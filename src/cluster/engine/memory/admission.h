@@ -22,7 +22,6 @@ struct admission {
     struct past_op compaction; /* its key is valid only until the next command is applied */
     unsigned compacted_rule;   /* its position among the rules */
     uint64_t compaction_ms;
-    uint64_t refused; /* since the start */
 };
 
 /* AHEAD_BYTES: log_entry_bytes of what was accepted and is not in the log yet.
