@@ -1,7 +1,6 @@
 #include "api/common/write.h"
 
 #include "api/common/reply.h"
-#include "base/json/jsonw.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/num.h"
@@ -36,54 +35,33 @@ static bool changes_keys(enum command_kind kind)
            kind == COMMAND_LEASE;
 }
 
-/* What a write needs beyond the body of its request. */
-struct need {
-    uint64_t bytes;
-    uint64_t line_bytes;  /* at most, for its largest value in the snapshot that it makes due */
-    uint64_t freed_bytes; /* resident now, and freed before it is applied */
-};
-
 static const struct node *root_of(const struct api_call *call)
 {
     return version_root(view_version(call->view));
 }
 
-static void add_need(struct need *need, const struct api_call *call, const struct store_op *op)
+static uint64_t list_need_bytes(const struct node *root, const struct txn_list *l)
 {
-    need->bytes += write_cost_bytes(root_of(call), op);
-    if (op->value.len <= MEMORY_HOLD_SMALL)
-        return;
-    size_t base64_bytes = op->value.len / 3 * 4;
-    need->line_bytes = num_max(
-        need->line_bytes, jsonw_is_utf8(op->value) ? jsonw_str_bytes(op->value) : base64_bytes);
+    uint64_t bytes = 0;
+    for (unsigned i = 0; i < l->n && bytes <= NEED_BYTES_MAX; i++)
+        bytes += write_cost_bytes(root, &l->op[i].op);
+    return bytes;
 }
 
-static struct need larger_need(struct need a, struct need b)
+static uint64_t txn_need_bytes(const struct node *root, const struct txn *t)
 {
-    return a.bytes >= b.bytes ? a : b;
-}
-
-static struct need list_need(const struct api_call *call, const struct txn_list *l)
-{
-    struct need need = {0};
-    for (unsigned i = 0; i < l->n && need.bytes <= NEED_BYTES_MAX; i++)
-        add_need(&need, call, &l->op[i].op);
-    return need;
-}
-
-static struct need txn_need(const struct api_call *call, const struct txn *t)
-{
-    struct need most = larger_need(list_need(call, &t->then), list_need(call, &t->otherwise));
+    uint64_t bytes = num_max(list_need_bytes(root, &t->then), list_need_bytes(root, &t->otherwise));
     uint64_t read_bytes = 0;
     for (unsigned i = 0; i < t->n_conditions && read_bytes <= NEED_BYTES_MAX; i++) {
-        struct need error = {0}; /* a comparison that fails shows the value */
-        if ((t->condition[i].asks & TXN_VALUE) != 0)
-            add_need(&error, call, &(struct store_op){.verb = OP_GET, .path = t->condition[i].key});
-        read_bytes += error.bytes;
-        most = larger_need(most, error);
+        if ((t->condition[i].asks & TXN_VALUE) == 0)
+            continue;
+        /* A comparison that fails shows the value. */
+        struct store_op get = {.verb = OP_GET, .path = t->condition[i].key};
+        uint64_t error_bytes = write_cost_bytes(root, &get);
+        read_bytes += error_bytes;
+        bytes = num_max(bytes, error_bytes);
     }
-    most.freed_bytes = call->rq->body.len; /* it has been decoded */
-    return most;
+    return bytes;
 }
 
 static void refuse_too_large(struct memory_budget *budget, uint64_t bytes, uint64_t most_bytes,
@@ -110,6 +88,12 @@ static bool deletes_one_key(const struct command *c)
            (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_END);
 }
 
+/* What a write needs beyond the body of its request. */
+struct need {
+    uint64_t bytes;
+    uint64_t freed_bytes; /* resident now, and freed before it is applied */
+};
+
 /* Returns false, with a refusal, if there is no room for the write. */
 static bool reserve(struct memory_hold *memory, struct need need, size_t most_bytes,
                     struct api_result *out)
@@ -118,7 +102,7 @@ static bool reserve(struct memory_hold *memory, struct need need, size_t most_by
     out->reserved_bytes = num_min(need.bytes, MEMORY_HOLD_SMALL);
     if (need.bytes <= MEMORY_HOLD_SMALL)
         return true;
-    uint64_t more_bytes = num_excess(need.bytes + need.line_bytes, need.freed_bytes);
+    uint64_t more_bytes = num_excess(need.bytes, need.freed_bytes);
     /* The largest writes exclude each other, but leave a part of the share to smaller ones. */
     size_t held_bytes = num_min(need.bytes, memory_share(memory->budget, SHARE_HELD) / 4 * 3);
     if (need.bytes > most_bytes)
@@ -167,10 +151,11 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
     size_t most_bytes = memory_write_most(memory.budget);
     struct need need = {0};
     if (c->kind == COMMAND_STORE && !write_cost_is_small(root_of(call), &c->op, most_bytes))
-        add_need(&need, call, &c->op);
+        need.bytes = write_cost_bytes(root_of(call), &c->op);
     else if (c->kind == COMMAND_LEASE)
-        add_need(&need, call,
-                 &(struct store_op){.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value});
+        need.bytes = write_cost_bytes(
+            root_of(call),
+            &(struct store_op){.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value});
     if (need.bytes > 0 && !reserve(&memory, need, deletes_one_key(c) ? SIZE_MAX : most_bytes, out))
         return NULL;
     return propose(call, c, memory, reply, out);
@@ -180,7 +165,9 @@ struct api_write *api_propose_txn(const struct api_call *call, const struct txn 
                                   api_write_replier *reply, struct api_result *out)
 {
     struct memory_hold memory = {.budget = call->api->memory, .kind = HOLD_WRITE};
-    if (!reserve(&memory, txn_need(call, txn), memory_write_most(memory.budget), out))
+    struct need need = {.bytes = txn_need_bytes(root_of(call), txn),
+                        .freed_bytes = call->rq->body.len}; /* it has been decoded */
+    if (!reserve(&memory, need, memory_write_most(memory.budget), out))
         return NULL;
     struct buf packed = {0};
     struct command c = {.kind = txn_pack(&packed, txn)};

@@ -85,6 +85,13 @@ def test_beside_much_data():
             write_ever_less(m, put_many, TEXT, size)
 
 
+def test_a_nearly_full_member_replaces_a_large_value():
+    with member(256) as m:
+        same(put(m, BINARY * 4600000).status, 201)
+        fill(m, 295, TEXT * 500000, "/data")
+        insist(put, m, "\2" * 4600000)
+
+
 def test_the_watches_are_at_a_smaller_follower():
     with Cluster(3, "--election-timeout", "3000") as cluster:
         *large, small = cluster.all
