@@ -57,12 +57,19 @@ static void add_copy(const struct steps *s, const struct planned_member *m, cons
     buf_lit(s->out, ":/etc/copse/");
 }
 
+/* Without -p, the host's umask could hide the certificates from the user copse. Before OpenSSH 9,
+ * scp cannot copy "DIR/.". */
+static void add_copy_of_all(const struct steps *s, const struct planned_member *m)
+{
+    buf_printf(s->out, "  ssh %s install -d /etc/copse && scp -rp ", m->host);
+    add_copy(s, m, "*");
+}
+
 static void copy_files(const struct steps *s, const struct planned_member *m)
 {
     if (!is_service(s, m))
         return;
-    buf_lit(s->out, "  scp -r ");
-    add_copy(s, m, ".");
+    add_copy_of_all(s, m);
     buf_char(s->out, '\n');
 }
 
@@ -290,8 +297,7 @@ static void create_cluster(const struct steps *s)
             start(s, m);
             continue;
         }
-        buf_printf(s->out, "  ssh %s install -d /etc/copse && scp -r ", m->host);
-        add_copy(s, m, ".");
+        add_copy_of_all(s, m);
         /* enable --now would leave a server running that has the old settings. */
         buf_printf(s->out, " && ssh %s 'systemctl enable copse && systemctl restart copse'\n",
                    m->host);

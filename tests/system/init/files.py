@@ -43,7 +43,7 @@ def lasts(top, name, days):
 def test_a_new_cluster(top):
     done = init(top, "p", "m1=10.0.0.1", "m2=[FD00:0::2]:3000", "m3=DB3.example.com:4000:5000")
     assert not done.stderr and "/var/lib/copse/member" in done.stdout and "--renew --days 825" in done.stdout, done
-    assert ("\n  ssh 10.0.0.1 install -d /etc/copse && scp -r p/m1/. 10.0.0.1:/etc/copse/ && "
+    assert ("\n  ssh 10.0.0.1 install -d /etc/copse && scp -rp p/m1/* 10.0.0.1:/etc/copse/ && "
             "ssh 10.0.0.1 'systemctl enable copse && systemctl restart copse'\n") in done.stdout, done
     files = contents(top)
     modes = {"p/ca.pem": 0o644, "p/admin/ca-key.pem": 0o600, "p/admin/password": 0o600, "p/admin/env": 0o600, "p/admin/members": 0o644}
@@ -304,6 +304,23 @@ def test_later_lines_of_env_see_the_endpoints(top):
     env.write_text(env.read_text("ascii") + "MINE=$COPSE_ENDPOINTS\n", "ascii")
     init(top, "p", "b=i")
     assert subprocess.check_output(f'. {env} && echo "$MINE"', shell=True, text=True) == "https://h:2379,https://i:2379\n"
+
+
+def test_files_reach_a_bare_host_with_a_strict_umask(top):
+    """The real scp, with the protocol of OpenSSH 8. The host is a directory."""
+    needs("scp")
+    if not re.search(r"\[-\w*O", subprocess.run("scp", capture_output=True, text=True, check=False).stderr):
+        raise Skipped("scp has no -O")
+    ssh = pathlib.Path(top, "ssh")
+    ssh.write_text('#!/bin/sh\nwhile [ "$1" != host ]; do shift; done; shift; umask 077; exec sh -c "$*"\n', "ascii")
+    ssh.chmod(0o700)
+    init(top, "p", "a=h", "b=i")
+    for words in "p --add c=host", "p --replace c", "p --move c=host:1", "p --rebuild c", "q c=host":
+        copy = re.search(r"^  (.*scp .*:/etc/copse/)", init(top, *words.split()).stdout, re.M)[1]
+        subprocess.run(copy.replace("/etc/", "etc/").replace("ssh ", "./ssh ").replace("scp ", "scp -O -S ./ssh "), shell=True, cwd=top, check=True)
+        assert {path.name: path.stat().st_mode & 0o777 for path in pathlib.Path(top, "etc").rglob("*")} == {
+            "copse": 0o755, "ca.pem": 0o644, "cert.pem": 0o644, "service.env": 0o644, "key.pem": 0o600, "copse.yaml": 0o600}
+        shutil.rmtree(top + "/etc")
 
 
 def test_odd_directories_are_quoted(top):
