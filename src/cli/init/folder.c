@@ -138,7 +138,10 @@ static int write_one(int dir, const struct planned_file *file, struct err *e)
     int rc = durable_file_make_directory(dir, file->name, mode, e);
 
     if (rc == -EEXIST)
-        return err_set(e, rc, "%s is in the way, and init overwrites nothing", file->name);
+        return err_set(e, rc,
+                       "%s is in the way, and init overwrites nothing. If a removed member has "
+                       "left it, move it away",
+                       file->name);
     return rc;
 }
 

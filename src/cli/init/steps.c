@@ -210,6 +210,7 @@ static void remove_member(const struct steps *s)
                "host still exists:\n\n",
                s->change->subject->name);
     set_data_aside(s, s->change->subject);
+    by_hand(s, s->change->subject, "delete the directory in which it ran, if that is now empty");
     buf_lit(s->out, "  copse status\n");
 }
 

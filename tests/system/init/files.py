@@ -246,6 +246,7 @@ def test_changes_of_members_keep_the_directory_right(top):
     pathlib.Path(top, "p/a/a.copse").mkdir()
     init(top, "p", "--remove", "a")
     assert os.listdir(top + "/p/a") == ["a.copse"]
+    assert "move it away" in init(top, "p", "--add", "a=k", status=1).stderr
 
 
 def test_a_list_in_the_settings_is_replaced_whole(top):
