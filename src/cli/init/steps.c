@@ -159,15 +159,12 @@ static void join(const struct steps *s, const struct planned_member *m)
 static void update_endpoints(const struct steps *s)
 {
     const struct planned_change *c = s->change;
-    bool differ = c->after.n != c->before.n;
 
-    for (size_t i = 0; i < c->after.n; i++)
-        differ = differ || change_is_new_address(c, &c->after.members[i]);
-    if (!differ)
+    if (c->kind == CHANGE_REPLACE)
         return;
     buf_lit(s->out,
-            "\nPut these endpoints into the settings of each client, and restart those that "
-            "reach no member.\n");
+            "\nPut these endpoints into the settings of each client that has others, and restart "
+            "those that reach no member.\n");
     settings_path(s->out, s->dir, "admin", "env");
     buf_lit(s->out, " has them already.\n\n  ");
     member_list_client_urls(s->out, &c->after);
@@ -260,8 +257,8 @@ static void continue_alone(const struct steps *s)
     on_host(s, m, "systemctl restart copse");
     ask(s, m);
     buf_lit(s->out, " status\n");
-    if (change_is_new_address(s->change, m))
-        update_peer_url(s, m, m);
+    /* The list may have a new address from an earlier run, of which the cluster knows nothing. */
+    update_peer_url(s, m, m);
     buf_printf(s->out,
                "\nGo on only if status shows %s as the only member.\nIf you use Patroni, follow "
                "\"Restart Patroni\" in repair.md now, because the Raft term may be lower.\n",

@@ -277,6 +277,13 @@ def test_removals_are_named_and_leave_a_link(top):
     assert re.findall(r"^Deleted .* of (\w) from p", init(top, "p", "--rebuild", "a").stdout, re.M) == ["b", "c"]
 
 
+def test_a_second_rebuild_records_the_addresses_of_the_first(top):
+    init(top, "p", "a=h", "b=i")
+    init(top, "p", "--rebuild", "a=k", "b=l")
+    steps = init(top, "p", "--rebuild", "b", "a").stdout
+    assert "member update b 'https://l:2380'" in steps and steps.endswith("https://l:2379,https://k:2379\n"), steps
+
+
 def test_a_rebuild_reminds_of_patroni(top):
     init(top, "p", "a=h", "b=i", "c=j")
     assert '"Restart Patroni" in repair.md' in init(top, "p", "--rebuild", "a", "b", "c").stdout

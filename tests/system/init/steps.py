@@ -73,7 +73,7 @@ def test_rebuild(top):
 
 
 def test_rebuild_at_new_addresses(top):
-    init, *rest = written("majority-lost", [NEW, "if `m1` has a new address"], first=3, joining=(2, 3))
+    init, *rest = written("majority-lost", [NEW], first=3, joining=(2, 3))
     compare(top, THREE.replace("10.0.0", "10.0.9"), [init[:-3] + THREE.split(), *rest])
 
 

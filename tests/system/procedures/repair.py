@@ -75,8 +75,7 @@ def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
     chosen = chosen or newest(site, last_entries)
     others = [m for m in site.members if m != chosen]
     words = " ".join(m.name + "=" + m.host if have_moved else m.name for m in [chosen, *others])
-    steps.cast(m1=chosen, texts={"m1 m2 m3": words},
-               conditions={"if `m1` has a new address": have_moved, "if the addresses differ from before": have_moved})
+    steps.cast(m1=chosen, texts={"m1 m2 m3": words}, conditions={"if the addresses differ from before": have_moved})
     steps.type(3, 4, 5)
     steps.follow(6, update_endpoints)
     steps.skip(7)  # the part `move` has Patroni
