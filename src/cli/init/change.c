@@ -1,5 +1,14 @@
 #include "cli/init/change.h"
 
+#include "base/mem.h"
+
+#define RECORD "# Before the last "
+
+const char *const change_options[CHANGE_KINDS] = {
+    [CHANGE_ADD] = "add",   [CHANGE_RENEW] = "renew",   [CHANGE_REPLACE] = "replace",
+    [CHANGE_MOVE] = "move", [CHANGE_REMOVE] = "remove", [CHANGE_REBUILD] = "rebuild",
+};
+
 bool change_is_new_address(const struct planned_change *c, const struct planned_member *m)
 {
     const struct planned_member *old = member_list_find(&c->before, span_of(m->name));
@@ -107,4 +116,67 @@ int change_read(struct planned_change *c, const char *const *words, size_t n, st
         rc = append(c, words[i], e);
     c->first_joining = 1;
     return rc;
+}
+
+static const char *name_of(const struct planned_change *c)
+{
+    return c->cluster_exists ? change_options[c->kind] : "init";
+}
+
+void change_write_record(struct buf *out, const struct planned_change *c)
+{
+    buf_printf(out, RECORD "%s:", name_of(c));
+    for (size_t i = 0; i < c->before.n; i++) {
+        buf_char(out, ' ');
+        planned_member_write(out, &c->before.members[i]);
+    }
+}
+
+struct span change_find_record(struct span members)
+{
+    while (members.len > 0) {
+        struct span line = span_cut(&members, '\n');
+
+        if (span_starts(line, SPAN(RECORD)))
+            return line;
+    }
+    return SPAN("");
+}
+
+static bool same_members(const struct member_list *a, const struct member_list *b)
+{
+    bool same = a->n == b->n;
+
+    for (size_t i = 0; i < a->n && same; i++)
+        same = strcmp(a->members[i].name, b->members[i].name) == 0 &&
+               planned_member_same_address(&a->members[i], &b->members[i]);
+    return same;
+}
+
+struct planned_change *change_recall(const struct planned_change *c, struct span record,
+                                     const char *const *words, size_t n)
+{
+    if (record.len == 0)
+        return NULL;
+    record = span_from(record, strlen(RECORD));
+    if (!span_eq(span_cut(&record, ':'), span_of(name_of(c))))
+        return NULL;
+
+    struct planned_change *last = mem_zalloc(sizeof(*last));
+    struct err ignored;
+    int rc = 0;
+
+    last->kind = c->kind;
+    last->cluster_exists = c->cluster_exists;
+    while (record.len > 0 && rc == 0) {
+        struct span word = span_cut(&record, ' ');
+
+        if (word.len > 0)
+            rc = member_list_add(&last->before, word, 0, &ignored);
+    }
+    if (rc == 0 && change_read(last, words, n, &ignored) == 0 &&
+        same_members(&last->after, &c->before))
+        return last;
+    mem_free(last);
+    return NULL;
 }

@@ -18,6 +18,9 @@ enum change_kind {
     CHANGE_KINDS
 };
 
+/* The option for each kind, without its dashes. */
+extern const char *const change_options[CHANGE_KINDS];
+
 struct planned_change {
     enum change_kind kind;
     /* An option has named the kind. Without one, members may be added before the first member's
@@ -33,6 +36,14 @@ struct planned_change {
  * renewal may have none. Returns ERR_USAGE with the reason. */
 int change_read(struct planned_change *c, const char *const *words, size_t n,
                 struct err *e) CP_MUST_CHECK;
+/* Appends a comment for admin/members, with the option and the members before this change. */
+void change_write_record(struct buf *out, const struct planned_change *c);
+/* Returns that line of admin/members without its end, or nothing. */
+struct span change_find_record(struct span members);
+/* If `words` and the kind of `c` repeat the recorded change, which has led to `c->before`, returns
+ * that change, for mem_free. Otherwise returns NULL. */
+struct planned_change *change_recall(const struct planned_change *c, struct span record,
+                                     const char *const *words, size_t n);
 /* Whether `before` lacks this member of `after`, or has it at another address. */
 bool change_is_new_address(const struct planned_change *c, const struct planned_member *m);
 /* Whether a cluster of one member gets more. */

@@ -24,6 +24,8 @@
 struct init {
     struct folder folder;
     struct planned_change change;
+    struct buf record;               /* of the last change, in admin/members */
+    struct planned_change *repeated; /* that change, if this run repeats it */
     struct authority authority;
     struct buf trusted; /* ca.pem */
     unsigned days;      /* of --days; 0 if it is not given */
@@ -244,6 +246,18 @@ static void plan_removals(struct init *in)
     }
 }
 
+static void plan_list(struct init *in)
+{
+    struct buf *text = folder_plan(&in->folder, "admin", "members", FILE_REPLACED);
+
+    member_list_write(text, &in->change.after);
+    if (in->repeated != NULL || in->change.kind == CHANGE_RENEW)
+        buf_span(text, buf_as_span(&in->record));
+    else
+        change_write_record(text, &in->change);
+    buf_char(text, '\n');
+}
+
 /* The list is written after the new files and before the removals, so that it names only members
  * whose files are there, and a run that has failed before then can be repeated. */
 static int plan_members(struct init *in, struct err *e)
@@ -259,9 +273,9 @@ static int plan_members(struct init *in, struct err *e)
         rc = plan_outgrown_member(in, e);
     if (rc == 0)
         rc = plan_shell(in, e);
-    member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &c->after);
+    plan_list(in);
     plan_removals(in);
-    steps_write(&in->steps, c, in->folder.path);
+    steps_write(&in->steps, in->repeated != NULL ? in->repeated : c, in->folder.path);
     return rc;
 }
 
@@ -297,7 +311,7 @@ static int plan_renewal(struct init *in, bool sets_hosts, struct err *e)
     int rc = a->is_foreign ? 0 : certify_authority(in, FILE_REPLACED, e);
 
     if (sets_hosts)
-        member_list_write(folder_plan(&in->folder, "admin", "members", FILE_REPLACED), &c->after);
+        plan_list(in);
     for (size_t i = 0; i < c->after.n && rc == 0; i++)
         rc = certify_member(in, &c->after.members[i], e);
     steps_write(&in->steps, c, in->folder.path);
@@ -335,6 +349,7 @@ static int read_earlier_run(struct init *in, struct err *e)
             "%s/ca.pem has expired or expires today, and init renews only a CA that it has made. "
             "Put a new certificate there",
             f->path);
+    buf_span(&in->record, change_find_record(buf_as_span(&text)));
     buf_fini(&text);
     return rc;
 }
@@ -353,21 +368,16 @@ static int take_extra_hosts(struct planned_change *c, const struct opts *o, stru
 
 static int take_kind(struct planned_change *c, const struct opts *o, struct err *e)
 {
-    static const char *const options[CHANGE_KINDS] = {
-        [CHANGE_ADD] = "add",   [CHANGE_RENEW] = "renew",   [CHANGE_REPLACE] = "replace",
-        [CHANGE_MOVE] = "move", [CHANGE_REMOVE] = "remove", [CHANGE_REBUILD] = "rebuild",
-    };
-
     for (enum change_kind kind = CHANGE_ADD; kind < CHANGE_KINDS; kind++) {
-        if (!opts_flag(o, options[kind]))
+        if (!opts_flag(o, change_options[kind]))
             continue;
         if (c->cluster_exists)
-            return err_set(e, ERR_USAGE, "give either --%s or --%s", options[c->kind],
-                           options[kind]);
+            return err_set(e, ERR_USAGE, "give either --%s or --%s", change_options[c->kind],
+                           change_options[kind]);
         if (c->before.n == 0)
             return err_set(e, ERR_USAGE,
                            "%s has no cluster. --%s needs the directory of an earlier init",
-                           o->args[0], options[kind]);
+                           o->args[0], change_options[kind]);
         c->kind = kind;
         c->cluster_exists = true;
     }
@@ -383,8 +393,10 @@ static int plan(struct init *in, const struct opts *o, struct err *e)
 
     if (rc == 0)
         rc = take_kind(c, o, e);
-    if (rc == 0)
-        rc = change_read(c, o->args + 1, o->args_count - 1, e);
+    if (rc != 0)
+        return rc;
+    in->repeated = change_recall(c, buf_as_span(&in->record), o->args + 1, o->args_count - 1);
+    rc = change_read(c, o->args + 1, o->args_count - 1, e);
     if (rc == 0)
         rc = take_extra_hosts(c, o, e);
     if (rc != 0)
@@ -422,6 +434,21 @@ static void warn_of_list(const struct member_list *list)
                 list->n, list->n - 1, list->n / 2 + 1);
 }
 
+/* For a user who has lost the output. The run still fails, and nothing goes to stdout, because a
+ * script that ran the steps twice would set the data of a working member aside. */
+static void remind_of_steps(const struct init *in)
+{
+    struct buf steps = {0};
+
+    steps_write(&steps, in->repeated, in->folder.path);
+    fprintf(stderr,
+            "\nAn earlier run has made this change in %s, and printed the steps below.\n"
+            "Skip those that you have done, or you may set the data of a working member aside.\n"
+            "\n%s",
+            in->folder.path, buf_cstr(&steps));
+    buf_fini(&steps);
+}
+
 static enum exit_status init_run(struct session *s, const struct opts *o)
 {
     int64_t days = opts_int(o, "days");
@@ -447,13 +474,22 @@ static enum exit_status init_run(struct session *s, const struct opts *o)
         warn_of_list(&in->change.after);
     if (rc == 0)
         print_out(&in->steps);
+
+    enum exit_status status = rc == 0 ? EXIT_FINE : session_fail_text(e.text, EXIT_ARGUMENTS);
+
+    /* A replacement or a rebuild may be repeated, so it has failed for another reason. */
+    if (rc != 0 && in->repeated != NULL && in->change.kind != CHANGE_REPLACE &&
+        in->change.kind != CHANGE_REBUILD)
+        remind_of_steps(in);
     folder_close(&in->folder);
+    buf_fini(&in->record);
+    mem_free(in->repeated);
     buf_fini(&in->authority.key);
     buf_fini(&in->authority.certificate);
     buf_fini(&in->trusted);
     buf_fini(&in->steps);
     mem_free(in);
-    return rc == 0 ? EXIT_FINE : session_fail_text(e.text, EXIT_ARGUMENTS);
+    return status;
 }
 
 static const struct opt_def init_defs[] = {

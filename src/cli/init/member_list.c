@@ -243,17 +243,21 @@ static void add_host(struct buf *out, const struct planned_member *m)
     buf_printf(out, m->address_bytes == sizeof(struct in6_addr) ? "[%s]" : "%s", m->host);
 }
 
+void planned_member_write(struct buf *out, const struct planned_member *m)
+{
+    buf_printf(out, "%s=", m->name);
+    add_host(out, m);
+    buf_printf(out, ":%u:%u%s%s", m->ports[CLIENT_PORT], m->ports[PEER_PORT],
+               m->extra.text[0] != '\0' ? "," : "", m->extra.text);
+}
+
 void member_list_write(struct buf *out, const struct member_list *list)
 {
     buf_lit(out,
             "# The members of the cluster. copse init keeps this list; see copse-members(1).\n");
     for (size_t i = 0; i < list->n; i++) {
-        const struct planned_member *m = &list->members[i];
-
-        buf_printf(out, "%s=", m->name);
-        add_host(out, m);
-        buf_printf(out, ":%u:%u%s%s\n", m->ports[CLIENT_PORT], m->ports[PEER_PORT],
-                   m->extra.text[0] != '\0' ? "," : "", m->extra.text);
+        planned_member_write(out, &list->members[i]);
+        buf_char(out, '\n');
     }
     if (list->extra.text[0] != '\0')
         buf_printf(out, ALL_MEMBERS "%s\n", list->extra.text);

@@ -37,6 +37,7 @@ struct member_list {
 int extra_hosts_read(struct extra_hosts *out, struct span text, struct err *e) CP_MUST_CHECK;
 /* `m` must be zeroed. Returns ERR_USAGE with the reason. */
 int planned_member_read(struct planned_member *m, struct span word, struct err *e) CP_MUST_CHECK;
+void planned_member_write(struct buf *out, const struct planned_member *m);
 
 /* Adds the member that `word` describes. One of the first `known` members may be repeated, which
  * adds nothing. Returns ERR_USAGE with the reason. */

@@ -277,6 +277,33 @@ def test_removals_are_named_and_leave_a_link(top):
     assert re.findall(r"^Deleted .* of (\w) from p", init(top, "p", "--rebuild", "a").stdout, re.M) == ["b", "c"]
 
 
+def test_a_repeated_command_prints_the_same_steps(top):
+    for command, status in [("a=h", 1), ("b=[fd00::2]:1,x", 1), ("--add c=j d=k", 1), ("--move b=l", 1), ("--remove d", 1),
+                            ("--replace c", 0), ("--rebuild a=h c=m e=n", 0)]:
+        words = ["p", *command.split()]
+        steps = re.sub(r"(?m)^(Deleted|The certificates) .*\n", "", init(top, *words).stdout)
+        for _ in range(2):
+            before = contents(top)
+            done = init(top, *words, status=status)
+            if status == 0:
+                assert done.stdout == steps, done
+            else:
+                assert done.stderr.endswith(steps) and not done.stdout and contents(top) == before, done
+            init(top, "p", "--renew", "a=h,extra")
+
+
+def test_only_the_last_change_is_recalled(top):
+    init(top, "p", "a=h", "b=i", "c=j")
+    init(top, "p", "--move", "a=k")
+    init(top, "p", "--move", "b=l")
+    for words in "--move a=k", "--move b", "--add b=l", "c=j a=k b=l", "--remove d":
+        assert "steps" not in init(top, "p", *words.split(), status=1).stderr
+    members = pathlib.Path(top, "p/admin/members")
+    for record in "# Before the last move: b=i ?", "# Before the last ", "":
+        members.write_text("c=j\na=k\nb=l\n" + record, "ascii")
+        assert "steps" not in init(top, "p", "--move", "b=l", status=1).stderr
+
+
 def test_a_second_rebuild_records_the_addresses_of_the_first(top):
     init(top, "p", "a=h", "b=i")
     init(top, "p", "--rebuild", "a=k", "b=l")
