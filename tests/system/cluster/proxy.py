@@ -10,6 +10,8 @@ import contextlib
 import http.client
 import json
 import os
+import pathlib
+import select
 import shutil
 import signal
 import socket
@@ -19,6 +21,7 @@ import threading
 import time
 
 from discovery import Seeker, ask, listens, new_token, registered
+from setup_mistakes import replacing
 
 from lib import harness
 from lib.cluster import Cluster, FAST
@@ -463,11 +466,92 @@ def test_a_stop_ends_watches_as_on_a_member():
     with fronted(holds) as (p, fake), open_stream(p, "/v2/keys/held?wait=true") as held:
         broken_off, timed = (p.stream("/v2/keys/a?wait=true" + more) for more in ("", "&timeout=3600"))
         wait_for(lambda: len(fake.got) == 3, "the member does not get all requests")
-        p.logs("server.serving")  # it takes requests a moment earlier, when a signal still gives up the start at once
         assert p.stop() == 0
         assert timed.read() == b"" and read_to(held, b'stops"}').startswith(b"HTTP/1.1 503")
         with contextlib.suppress(http.client.IncompleteRead):
             raise AssertionError("a success with the body %r" % broken_off.read())
+
+
+@contextlib.contextmanager
+def proxy_with(function, fake):
+    """Launches a proxy of FAKE in which FUNCTION replaces the C library's. Yields the proxy and its working directory."""
+    with Cluster(0) as g:
+        p = Proxy(top=g.top, cwd=g.top, program=os.path.abspath(Proxy.program))
+        g.all.append(p)
+        p.launch("m=" + fake.url, LD_PRELOAD=replacing(p, function),
+                 ASAN_OPTIONS=os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0")
+        yield p, pathlib.Path(g.top)
+
+
+# Only early_end calls this, at the last moment at which a signal cancels the start. It waits until the file "held" is removed.
+HELD_START = """#include <signal.h>
+#include <unistd.h>
+int pthread_kill(pthread_t thread, int number)
+{
+    int (*real)(pthread_t, int) = dlsym(RTLD_NEXT, "pthread_kill");
+    mknod("held", S_IFREG | 0600, 0);
+    while (access("held", F_OK) == 0)
+        usleep(10000);
+    return real(thread, number);
+}"""
+
+
+def test_requests_wait_while_a_signal_would_cancel_the_start():
+    """A cancelled start exits at once, so it would cut off the clients that are being served."""
+    with FakeMember(lambda *_: None) as fake, proxy_with(HELD_START, fake) as (p, top):
+        wait_for((top / "held").exists, "the start is not held")
+        with open_stream(p, "/v2/config/local/proxy") as early:
+            # These refusals do not wait. There is one worker, so after the second it has dealt with the early request.
+            for _ in range(2):
+                assert p.ask("PUT", "/v2/keys/a", headers={"Content-Length": str(1 << 30)}).status == 413
+            assert not select.select([early], [], [], 0)[0], "the proxy serves too early"
+            (top / "held").unlink()
+            assert harness.answer_of(early)[0] == 200
+        assert p.stop() == 0 and "startup is cancelled" not in p.log()
+
+
+# The coarse clock times clients: it moves only when the file "late" appears, by more than LIMIT_LINGER_S.
+# The fine clock times the stop: it pauses while the file "paused" exists.
+STEERED_CLOCKS = """#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+int clock_gettime(clockid_t id, struct timespec *t)
+{
+    static __thread struct timespec last;
+    int saved = errno;
+    if (syscall(SYS_clock_gettime, id, t) != 0)
+        return -1;
+    if (id == CLOCK_MONOTONIC_COARSE)
+        *t = (struct timespec){.tv_sec = access("late", F_OK) == 0 ? 1030 : 1000};
+    else if (id == CLOCK_MONOTONIC && last.tv_sec != 0 && access("paused", F_OK) == 0)
+        *t = last;
+    else if (id == CLOCK_MONOTONIC)
+        last = *t;
+    errno = saved;
+    return 0;
+}"""
+
+
+def test_a_stop_sends_no_503_for_a_forwarded_write():
+    """503 means that nothing was written. Here the proxy gives up on a half-closed connection while it stops."""
+    with FakeMember(lambda c, _: c.recv(1)) as fake, proxy_with(STEERED_CLOCKS, fake) as (p, top):
+        p.serves()
+        p.knows([fake])
+        with p.connect() as write:
+            write.sendall(b"DELETE /v2/keys/a HTTP/1.1\r\nHost: x\r\n\r\n")
+            wait_for(lambda: fake.got, "the member does not get the write")
+            write.shutdown(socket.SHUT_WR)
+            with open_stream(p, "/v2/keys/a?wait=true") as watch:
+                wait_for(lambda: len(fake.got) == 2, "the member does not get the watch")
+                (top / "paused").touch()
+                p.signal(signal.SIGTERM)
+                read_to(watch, b'stops"}')
+            assert not select.select([write], [], [], 0)[0], "the write ends before its time is up"
+            (top / "late").touch()
+            status = harness.head_of(write)[0]
+        (top / "paused").unlink()
+        assert p.ended() == 0
+        assert status is None, "the write gets HTTP %d" % status
 
 
 def test_a_ready_event_for_a_client_that_sends_no_more():
