@@ -8,6 +8,7 @@
 #include "client/common/message.h"
 #include "client/common/preview.h"
 #include "client/common/print.h"
+#include "client/common/reply.h"
 #include "client/common/transaction.h"
 #include "client/program/shell.h"
 #include "deliver/checkout/git.h"
@@ -76,6 +77,8 @@ static void judge_refusal(struct push *p, const struct http_reply *reply)
                    c->endpoints.items[c->pinned].text);
     } else if (f->code == V2_NOT_SUPPORTED) {
         buf_lit(&f->text, "; that member is too old for push, or cannot be reached");
+    } else if (!f->sent && span_contains(buf_as_span(&f->text), SPAN(REPLY_NO_FREE_MEMORY))) {
+        p->retry = RETRY_NEVER; /* it is no outage, and the client has already retried */
     } else if (f->sent || fail_is_unanswered(f) || reply->status == 503) {
         p->retry = RETRY_OUTAGE;
         p->may_be_written = p->may_be_written || f->sent;

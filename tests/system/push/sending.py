@@ -138,8 +138,9 @@ def test_lost_responses():
 
 def test_clear_refusals_are_final():
     full = Response(507, b'{"errorCode":606,"message":"Not enough memory","cause":"m1","index":1}')
+    short = Response(503, b'{"errorCode":300,"message":"x","cause":"etcdserver: too many requests for the free memory","index":1}')
     with Member() as m:
-        for response, message in (full, "606: Not enough memory"), (Response(413, b"<html>nginx</html>"), "413"):
+        for response, message in (full, "606: Not enough memory"), (short, "free memory"), (Response(413, b"<html>nginx</html>"), "413"):
             with relay(m, lambda _, r=response: r) as through:
                 text = push(m, {"a": "1"}, through=[*through, "--debug"], status=4).stderr
                 assert message in text.splitlines()[-1] and "nothing was written" in text and text.count("-X POST") == 1, text
