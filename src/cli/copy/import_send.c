@@ -37,7 +37,8 @@ struct sender {
     size_t sent_bytes;                          /* of steps that are under way */
     struct plan_step *retries[CONNECTIONS_MAX]; /* refused with 503 */
     size_t retry_count;
-    int rc; /* of the first failure, after which no step begins */
+    unsigned pauses; /* since the last step was done */
+    int rc;          /* of the first failure, after which no step begins */
     struct fail *fail;
 };
 
@@ -212,6 +213,19 @@ static size_t value_bytes(const struct plan_step *step)
     return step->entry != NULL ? step->entry->value_bytes : 0;
 }
 
+/* After a 503, uses one connection less. With the last one, waits as long as the server asks.
+ * Returns false if the step is not to be sent again. */
+static bool slow_down(struct sender *s, const struct http_reply *reply)
+{
+    if (http_many_retire(s->many))
+        return true;
+
+    uint64_t pause_ms = refusal_pause_ms(reply, false);
+
+    return s->rc == 0 && pause_ms > 0 && s->pauses++ < REFUSAL_PAUSES_MAX &&
+           http_pause(s->client->http, (int)pause_ms);
+}
+
 static void finish(struct sender *s, struct http_exchange *exchange)
 {
     struct plan_step *step = exchange->user;
@@ -220,8 +234,8 @@ static void finish(struct sender *s, struct http_exchange *exchange)
         count(s, step);
     } else if (exchange->rc != 0) {
         fail_with(s, step, exchange->rc, &exchange->fail);
-    } else if (refusal_is_own_503(&exchange->reply) && http_many_retire(s->many)) {
-        s->retries[s->retry_count++] = step; /* the server allows fewer connections */
+    } else if (refusal_is_own_503(&exchange->reply) && slow_down(s, &exchange->reply)) {
+        s->retries[s->retry_count++] = step;
         return;
     } else {
         int rc = reply_check(&exchange->reply, &exchange->fail);
@@ -238,6 +252,7 @@ static void finish(struct sender *s, struct http_exchange *exchange)
             fail_with(s, step, rc, &exchange->fail);
     }
     s->done++;
+    s->pauses = 0;
     s->sent_bytes -= value_bytes(step);
     progress_line_update(&s->progress, s->done, s->all);
 }

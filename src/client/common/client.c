@@ -14,7 +14,6 @@
 #include <sys/stat.h>
 
 #define REDIRECTS_MAX 10
-#define PAUSES_MAX    30 /* of one request */
 #define UNCERTAIN     "; the change may have been made: look before you repeat it"
 
 void client_start_clock(struct client *c, int64_t timeout_ns)
@@ -386,7 +385,7 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
         int rc = ask_in_turn(c, r, out, &pause_ms, f);
         bool can_repeat = !(is_change(r) && f->sent) && !f->final && !f->begun;
 
-        if (pause_ms == 0 || !can_repeat || pauses == PAUSES_MAX ||
+        if (pause_ms == 0 || !can_repeat || pauses == REFUSAL_PAUSES_MAX ||
             clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= client_deadline_ns(c))
             return rc;
         if (!http_pause(c->http, (int)pause_ms)) {

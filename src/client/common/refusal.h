@@ -3,6 +3,8 @@
 
 #include "client/httpc/http.h"
 
+#define REFUSAL_PAUSES_MAX 30 /* of one request */
+
 /* Whether the member has too many connections. */
 bool refusal_is_crowded(const struct http_reply *reply);
 /* Whether plain HTTP was sent to a TLS port. */

@@ -404,6 +404,20 @@ def test_a_refused_ttl_does_not_stop_the_rest():
         assert [server.get(key) for key in ("/gets/a", "/loses/b", "/gets/old")] == ["1", "2", None]
 
 
+def test_the_last_connection_retries_thirty_times():
+    for count, status, value in (30, 0, "1"), (31, 4, None):
+        with Member() as server:
+            def busy(request, refusals=iter(range(1, count + 1)), server=server):
+                if request.command == "PUT" and next(refusals, 0):
+                    request.reply(503, '{"errorCode":300,"message":"x","cause":"etcdserver: too many requests"}', ("Retry-After", "0"))
+                else:
+                    response = server.ask(request.command, request.path, request.body or None)
+                    request.reply(response.status, response.text)
+            with Mock(busy) as mock:
+                client(mock.url, *PATIENT, "import", text='{"key":"/k","value":"1"}', status=status)
+            assert server.get("/k") == value
+
+
 def test_response_without_a_body():
     """It is complete although the connection stays open."""
     with Pages({"/v2/keys/k": MISSING}) as mock:
