@@ -130,7 +130,7 @@ void api_read_reply(struct api *a, unsigned slot, const struct api_request *rq,
     *out = (struct api_result){.outcome = API_REPLY};
     if (done->code == V2_OK && done->is_catch_up)
         note_caught_up(a, slot);
-    if (done->code == V2_OK)
+    if (done->code == V2_OK || done->is_pause)
         api_handle(a, slot, &confirmed, out);
     else if (done->refusal != NULL)
         api_try_later(&out->reply, done->refusal);

@@ -17,7 +17,6 @@
 #define SHORT_PERCENT 80
 #define TRIM_PAUSE_MS 100
 #define SHORT_MS      2000
-#define REPORTED_MS   2000 /* after a write, until the reports of the peers show its effect */
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
 {
@@ -166,7 +165,7 @@ bool memory_admit_write(struct memory_budget *budget, uint64_t bytes)
         bytes + unreported_bytes > atomic_load(&budget->peers_free_bytes))
         return false;
     atomic_store(&budget->unreported_bytes, bytes + unreported_bytes / 2);
-    atomic_store(&budget->unreported_until_ms, now_ms + REPORTED_MS);
+    atomic_store(&budget->unreported_until_ms, now_ms + MEMORY_REPORTED_S * UINT64_C(1000));
     return true;
 }
 

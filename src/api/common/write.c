@@ -11,7 +11,7 @@
 #define HEARTBEAT_TTL_S (UINT64_C(365) * 86400)
 /* No transaction that the store accepts needs more, so counting can stop here. */
 #define NEED_BYTES_MAX (8 * ((uint64_t)LIMIT_TXN_ANSWER_BYTES + 2 * (uint64_t)LIMIT_FORM_BYTES))
-/* Clients match "etcdserver: too many requests" to learn that nothing was written. */
+/* Clients match its beginning: see REPLY_TOO_MANY and REPLY_NO_FREE_MEMORY. */
 #define NO_ROOM_NOW                                                                                \
     "etcdserver: too many requests for the free memory of a member: retry, write less at a "       \
     "time, or raise --max-memory"
@@ -88,15 +88,29 @@ static bool deletes_one_key(const struct command *c)
            (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_END);
 }
 
+/* Memory is often short only because of the previous write, and many clients do not retry. So a
+ * request that has not waited yet is handled again after a pause, unless its body would crowd out
+ * other requests meanwhile. A second pause would exceed the time limit of etcdctl. */
+static void pause_or_refuse(const struct api_call *call, struct api_result *out)
+{
+    size_t body_bytes_max = memory_share(call->api->memory, SHARE_BODIES) / 4 * 3;
+    if (call->rq->body.len > body_bytes_max || !api_waits(call, false, UINT64_MAX, out)) {
+        api_try_later(&out->reply, NO_ROOM_NOW);
+        return;
+    }
+    out->read->is_pause = out->read->has_timeout = true;
+    out->read->timeout_s = MEMORY_REPORTED_S;
+}
+
 /* What a write needs beyond the body of its request. */
 struct need {
     uint64_t bytes;
     uint64_t freed_bytes; /* resident now, and freed before it is applied */
 };
 
-/* Returns false, with a refusal, if there is no room for the write. */
-static bool reserve(struct memory_hold *memory, struct need need, size_t most_bytes,
-                    struct api_result *out)
+/* Returns false, with a refusal or a pause, if there is no room for the write. */
+static bool reserve(const struct api_call *call, struct memory_hold *memory, struct need need,
+                    size_t most_bytes, struct api_result *out)
 {
     /* The server counts what is too small for a hold among the bodies. */
     out->reserved_bytes = num_min(need.bytes, MEMORY_HOLD_SMALL);
@@ -107,10 +121,8 @@ static bool reserve(struct memory_hold *memory, struct need need, size_t most_by
     size_t held_bytes = num_min(need.bytes, memory_share(memory->budget, SHARE_HELD) / 4 * 3);
     if (need.bytes > most_bytes)
         refuse_too_large(memory->budget, need.bytes, most_bytes, &out->reply);
-    else if (!memory_hold(memory, held_bytes))
-        api_no_room(&out->reply, false);
-    else if (!memory_admit_write(memory->budget, more_bytes))
-        api_try_later(&out->reply, NO_ROOM_NOW);
+    else if (!memory_hold(memory, held_bytes) || !memory_admit_write(memory->budget, more_bytes))
+        pause_or_refuse(call, out);
     else
         return true;
     memory_release(memory);
@@ -156,7 +168,8 @@ struct api_write *api_propose(const struct api_call *call, struct command *c,
         need.bytes = write_cost_bytes(
             root_of(call),
             &(struct store_op){.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value});
-    if (need.bytes > 0 && !reserve(&memory, need, deletes_one_key(c) ? SIZE_MAX : most_bytes, out))
+    if (need.bytes > 0 &&
+        !reserve(call, &memory, need, deletes_one_key(c) ? SIZE_MAX : most_bytes, out))
         return NULL;
     return propose(call, c, memory, reply, out);
 }
@@ -167,7 +180,7 @@ struct api_write *api_propose_txn(const struct api_call *call, const struct txn 
     struct memory_hold memory = {.budget = call->api->memory, .kind = HOLD_WRITE};
     struct need need = {.bytes = txn_need_bytes(root_of(call), txn),
                         .freed_bytes = call->rq->body.len}; /* it has been decoded */
-    if (!reserve(&memory, need, memory_write_most(memory.budget), out))
+    if (!reserve(call, &memory, need, memory_write_most(memory.budget), out))
         return NULL;
     struct buf packed = {0};
     struct command c = {.kind = txn_pack(&packed, txn)};

@@ -18,8 +18,8 @@ struct api_write {
     struct memory_hold memory; /* for its new and old values */
 };
 
-/* Makes the command the result of the call, and adds the user to it. Returns NULL, with a reply, if
- * no member could read the command from the log, or if there is no memory to apply it. */
+/* Makes the command the result of the call, and adds the user to it. Returns NULL, with another
+ * result, if no member could read the command from the log, or there is no memory to apply it. */
 struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out);
 struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
