@@ -17,7 +17,7 @@
 #define MEMORY_LIMIT_MIN     (64 * MIB)
 #define MEMORY_PROGRAM_BYTES (16 * MIB) /* code, libraries and stacks */
 #define MEMORY_WARN_PERCENT  80         /* of the data limit */
-/* So long after a write, the reports of the peers show its effect. */
+/* So long after a write, the report of a peer that is short of memory shows its effect. */
 #define MEMORY_REPORTED_S 1
 
 /* The value is the divisor of the spare memory. */

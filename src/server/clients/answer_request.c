@@ -83,7 +83,14 @@ static void propose(struct request *k, struct proposal *p, size_t reserved_bytes
     reply_send(k, &r);
 }
 
-/* The same for a quorum read. */
+/* A write that has only paused for memory has changed nothing. */
+static void refuse_paused(struct request *k, struct quorum_read *pause, const char *cause)
+{
+    api_read_forget(&pause);
+    reply_unavailable(k, cause);
+}
+
+/* Gives a quorum read to the engine. */
 static void confirm(struct request *k, struct quorum_read *read)
 {
     struct worker *w = k->worker;
@@ -96,6 +103,10 @@ static void confirm(struct request *k, struct quorum_read *read)
         k->read = read;
         w->loop.awaited++;
         worker_gave(w);
+        return;
+    }
+    if (read->is_pause) {
+        refuse_paused(k, read, CAUSE_TOO_MANY);
         return;
     }
 
@@ -226,6 +237,10 @@ void answer_confirmed(struct quorum_read *read)
 
     w->loop.awaited--;
     k->read = NULL;
+    if (w->loop.draining && read->is_pause) {
+        refuse_paused(k, read, CAUSE_STOPPED);
+        return;
+    }
     if (w->loop.draining) { /* the engine may be gone */
         api_read_forget(&read);
         api_error(&r.reply, V2_RAFT_INTERNAL, SPAN(CAUSE_STOPPED), 0);

@@ -5,7 +5,7 @@
  *   /size/N      N bytes in one reply       /list/N   N bytes in pieces       /fixed   static bytes
  *   /close-all   closes all connections of the worker, whatever they wait for
  *   /write       a proposal; the answer repeats the body
- *   /read/TARGET a quorum read, then as TARGET
+ *   /read/TARGET a quorum read, then as TARGET; before /write, it is a pause for memory
  *   /watch/KEY   a watch; ?stream, ?state of the key first, ?past=N events of history, ?bad refused
  */
 #pragma once

@@ -120,6 +120,7 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
     if (take_prefix(&target, "/read") && !rq->confirmed) {
         out->outcome = API_READ;
         out->read = mem_zalloc(sizeof(*out->read));
+        out->read->is_pause = span_eq(target, SPAN("/write"));
     } else if (take_prefix(&target, "/size/")) {
         fake_letters(&out->reply.body, number(target));
     } else if (take_prefix(&target, "/node/")) { /* /node/LETTER/INDEX */
