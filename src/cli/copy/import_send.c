@@ -213,7 +213,7 @@ static size_t value_bytes(const struct plan_step *step)
     return step->entry != NULL ? step->entry->value_bytes : 0;
 }
 
-/* After a 503, uses one connection less. With the last one, waits as long as the server asks.
+/* After a 503, uses fewer connections. With the last one, waits as long as the server asks.
  * Returns false if the step is not to be sent again. */
 static bool slow_down(struct sender *s, const struct http_reply *reply)
 {

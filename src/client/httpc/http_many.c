@@ -189,6 +189,6 @@ bool http_many_retire(struct http_many *m)
 {
     if (m->running_max == 1)
         return false;
-    m->running_max--;
+    m->running_max = (m->running_max + m->running) / 2;
     return true;
 }

@@ -33,6 +33,6 @@ struct http_exchange *http_many_wait(struct http_many *m);
 /* Gives an exchange that has ended, as http_many_wait does. If there is none, waits until one might
  * have or one of the descriptors is readable, and returns NULL. */
 struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t count);
-/* After an exchange has ended: uses one connection less from now on. Returns false, and keeps the
- * connection, if it is the last one. */
+/* After an exchange has ended: gives up half of the idle connections, and at least one. Returns
+ * false, and keeps the connection, if it is the last one. */
 bool http_many_retire(struct http_many *m);

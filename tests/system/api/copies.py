@@ -418,6 +418,22 @@ def test_the_last_connection_retries_thirty_times():
             assert server.get("/k") == value
 
 
+def test_idle_connections_do_not_prolong_a_refusal():
+    refusals = []
+    with Member() as server:
+        def busy(request):
+            if request.command == "PUT":
+                refusals.append(request.path)
+                request.reply(503, '{"errorCode":300,"message":"x","cause":"etcdserver: too many requests"}')
+            else:
+                response = server.ask(request.command, request.path, request.body or None)
+                request.reply(response.status, response.text)
+        text = "".join('{"key":"/%d","value":"%s"}' % (n, "v" * (1 if n else 300000)) for n in range(300))
+        with Mock(busy) as mock:
+            client(mock.url, *PATIENT, "import", text=text, status=4)
+        assert 1 < len(refusals) < 10, len(refusals)
+
+
 def test_response_without_a_body():
     """It is complete although the connection stays open."""
     with Pages({"/v2/keys/k": MISSING}) as mock:
