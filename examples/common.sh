@@ -1,4 +1,4 @@
-# common.sh - for lock, leader, service, scheduler and work-queue: which client and server they use, and how they end.
+# common.sh - for the scripts beside it: which client and server they use, and how they end.
 # Sourced, not run.
 #
 # COPSE is the client (copse). COPSE_URL names the servers, or COPSE_ENDPOINTS, divided by commas (http://127.0.0.1:2379).
@@ -24,20 +24,28 @@ usage() { # LINES: those lines of the script say how it is called
     exit 1
 }
 
-# run COMMAND...: gives its status. A signal that ends the script first ends COMMAND, and its process group if it has one.
-beside=
+# terminate PID: sends SIGTERM to a child, or to its process group if it has one. A child that is still a copy of this shell
+# can lose a signal, so it gets another.
+terminate() {
+    while cmp -s "/proc/$$/cmdline" "/proc/$1/cmdline" && kill "$1"; do sleep 0.1; done
+    kill -- "-$1" || kill "$1" || :
+} 2>/dev/null
+
+# run COMMAND...: gives its status. A signal that ends the script first ends COMMAND.
+ended=
 run() {
     "$@" &
-    beside=$!
     status=0
-    wait "$beside" || status=$?
-    beside=
+    wait $! || status=$?
+    ended=$!
     return "$status"
 }
+
+# Uses $! itself, because a signal can arrive before a variable is set to it.
 end_beside() {
-    [ -n "$beside" ] || return 0
-    kill -- "-$beside" 2>/dev/null || kill "$beside" 2>/dev/null || return 0
-    wait "$beside" 2>/dev/null || :
+    [ "${!:-}" != "$ended" ] || return 0
+    terminate $!
+    wait $! 2>/dev/null || :
 }
 
 # change_after INDEX [--recursive] KEY: waits for it. Fails after TTL seconds: a server that is cut off tells nothing, and the
