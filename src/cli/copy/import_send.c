@@ -226,6 +226,32 @@ static bool slow_down(struct sender *s, const struct http_reply *reply)
            http_pause(s->client->http, (int)pause_ms);
 }
 
+static void end_step(struct sender *s, const struct plan_step *step)
+{
+    s->done++;
+    s->pauses = 0;
+    s->sent_bytes -= value_bytes(step);
+    progress_line_update(&s->progress, s->done, s->all);
+}
+
+static bool is_about_to_expire(const struct plan_step *step)
+{
+    return step->entry != NULL &&
+           step->entry->dir_expires_ns < clock_wall_ns(&clock_system) + DIR_EXPIRY_MARGIN_NS;
+}
+
+/* Each attempt checks the time again, because retries can outlast the directory. */
+static void attempt(struct sender *s, struct plan_step *step)
+{
+    if (is_about_to_expire(step)) {
+        s->counts->expired++;
+        s->counts->lines++;
+        end_step(s, step);
+    } else {
+        begin(s, step);
+    }
+}
+
 static void finish(struct sender *s, struct http_exchange *exchange)
 {
     struct plan_step *step = exchange->user;
@@ -242,7 +268,7 @@ static void finish(struct sender *s, struct http_exchange *exchange)
 
         describe_status(&exchange->reply, &exchange->fail);
         if (s->rc == 0 && choose_other_action(step, exchange->fail.code)) {
-            begin(s, step);
+            attempt(s, step);
             return;
         }
         if (exchange->fail.code == V2_INVALID_FORM && step->action == PLAN_SET)
@@ -251,16 +277,13 @@ static void finish(struct sender *s, struct http_exchange *exchange)
             !accept_failed_deletion(s, step, exchange->fail.code))
             fail_with(s, step, rc, &exchange->fail);
     }
-    s->done++;
-    s->pauses = 0;
-    s->sent_bytes -= value_bytes(step);
-    progress_line_update(&s->progress, s->done, s->all);
+    end_step(s, step);
 }
 
 static void begin_retries(struct sender *s)
 {
     while (s->rc == 0 && s->retry_count > 0 && http_many_idle(s->many) != NULL)
-        begin(s, s->retries[--s->retry_count]);
+        attempt(s, s->retries[--s->retry_count]);
 }
 
 /* Waits until all steps that have begun are done. */
@@ -279,12 +302,6 @@ static bool has_room(const struct sender *s, const struct plan_step *step)
 {
     return http_many_idle(s->many) != NULL &&
            (s->sent_bytes == 0 || s->sent_bytes + value_bytes(step) <= SENT_BYTES_MAX);
-}
-
-static bool is_about_to_expire(const struct plan_step *step)
-{
-    return step->entry != NULL &&
-           step->entry->dir_expires_ns < clock_wall_ns(&clock_system) + DIR_EXPIRY_MARGIN_NS;
 }
 
 /* ---- many steps in one transaction ---- */
@@ -415,14 +432,8 @@ static void send_list(struct sender *s, const struct plan_list *l)
         }
         if (s->rc != 0)
             break;
-        if (is_about_to_expire(&l->steps[i])) {
-            s->counts->expired++;
-            s->counts->lines++;
-            s->done++;
-        } else {
-            s->sent_bytes += value_bytes(&l->steps[i]);
-            begin(s, &l->steps[i]);
-        }
+        s->sent_bytes += value_bytes(&l->steps[i]);
+        attempt(s, &l->steps[i]);
     }
     drain(s);
 }

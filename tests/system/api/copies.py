@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 from urllib.parse import quote, urlencode, urlsplit
 
 from lib import forks
@@ -416,6 +417,26 @@ def test_the_last_connection_retries_thirty_times():
             with Mock(busy) as mock:
                 client(mock.url, *PATIENT, "import", text='{"key":"/k","value":"1"}', status=status)
             assert server.get("/k") == value
+
+
+def test_a_retry_does_not_bring_back_an_expired_directory():
+    with Member() as server:
+        def is_gone():
+            return server.ask("GET", "/v2/keys/d").status == 404
+
+        def busy(request):
+            if request.command == "PUT" and request.path == "/v2/keys/d/k" and not is_gone():
+                wait_for(is_gone, "the directory does not expire")
+                request.reply(503, '{"errorCode":300,"message":"x","cause":"etcdserver: too many requests"}', ("Retry-After", "0"))
+            else:
+                response = server.ask(request.command, request.path, request.body or None)
+                request.reply(response.status, response.text)
+        with Mock(busy) as mock:
+            soon = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() + 5))
+            text = '{"key":"/d","dir":true,"expiration":"%s"}{"key":"/d/k","value":"1"}{"key":"/other","value":"2"}' % soon
+            got = counts(client(mock.url, *PATIENT, "import", text=text)[0])
+        assert got["expired"] >= 1 and got["expired"] + got["written"] == 3, got
+        assert (server.get("/d/k"), server.get("/other")) == (None, "2")
 
 
 def test_idle_connections_do_not_prolong_a_refusal():
