@@ -9,6 +9,7 @@ Skipped where git does not have the released commit, as in an unpacked tarball.
 import os
 import re
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from clocks import Lease
 from founded_twice import founding_id
@@ -126,9 +127,13 @@ def test_the_level_rises_only_as_far_as_needed(old):
 
 
 def main():
-    for version in "0.1a", "0.1b", "1.2.0", "1.3.0", NEWEST:
+    versions = "0.1a", "0.1b", "1.2.0", "1.3.0", NEWEST
+    # On a busy machine, building them one after the other would take all the time that a test has.
+    with ThreadPoolExecutor(len(versions)) as builders:
+        programs = list(builders.map(released_program, versions))
+    for version, program in zip(versions, programs):
         tests = [test for test in cases() if version == "0.1b" or test is not test_the_level_rises_only_as_far_as_needed]
-        if status := run(tests, jobs=4, args=[released_program(version)]):
+        if status := run(tests, jobs=4, args=[program]):
             return status
     return 0
 
