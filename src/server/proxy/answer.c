@@ -1,5 +1,6 @@
 #include "server/proxy/answer.h"
 
+#include "base/clock.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/response_head.h"
@@ -31,6 +32,7 @@ static void send_head(struct answer *a)
     }
     buf_fini(&a->call->head);
     a->stage = ANSWER_BEGUN;
+    a->begun_ns = clock_mono_ns(&clock_system);
     /* An EventSource gets its error with status 200, but then as a whole body instead of a stream.
      */
     a->is_outage =

@@ -19,9 +19,10 @@ struct answer {
 
     size_t head_bytes;
     enum answer_stage stage;
-    bool is_outage;  /* the head says that this member cannot serve just now */
-    bool in_lines;   /* the body has the events of a watch */
-    struct buf body; /* not sent yet from SENT on */
+    uint64_t begun_ns; /* when the head arrived */
+    bool is_outage;    /* the head says that this member cannot serve just now */
+    bool in_lines;     /* the body has the events of a watch */
+    struct buf body;   /* not sent yet from SENT on */
     size_t sent;
     bool lent;        /* httpd has a piece of BODY, which must not move */
     bool within_line; /* the client has a part of a line */

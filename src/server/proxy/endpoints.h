@@ -12,7 +12,7 @@ struct endpoint {
     char *url;            /* owned */
     uint64_t back_s;      /* left out before this time */
     uint64_t probe_due_s; /* see probe.h */
-    unsigned freezes;     /* how often a probe got no response */
+    uint64_t frozen_ns;   /* when the last probe began that got no response, or 0 */
 };
 
 struct endpoints {

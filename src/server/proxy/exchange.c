@@ -72,7 +72,7 @@ static void call_endpoint(struct exchange *x)
 {
     struct proxy *p = proxy_of(x);
 
-    x->freezes_before = x->endpoint->freezes;
+    x->frozen_before_ns = x->endpoint->frozen_ns;
     x->called_s = x->conn.worker->now_s;
     call_init(&x->call, &p->conf.to_clients, x->endpoint->url, "", 0);
     request_head_forward(&x->head, buf_as_span(&x->body), &x->call);
@@ -248,9 +248,11 @@ void exchange_on_second(struct httpd_conn *c)
     if (!is_calling(x))
         return;
 
-    bool is_frozen = x->endpoint->freezes != x->freezes_before;
+    bool has_begun = x->answer.stage == ANSWER_BEGUN;
+    bool is_frozen =
+        x->endpoint->frozen_ns > (has_begun ? x->answer.begun_ns : x->frozen_before_ns);
 
-    if (has_left(x) || (is_frozen && x->answer.stage == ANSWER_BEGUN))
+    if (has_left(x) || (is_frozen && has_begun))
         leave(x);
     else if (is_frozen)
         fail_over(x, true);

@@ -20,7 +20,7 @@ struct exchange {
     struct endpoints_walk walk;
     unsigned tried;            /* endpoints */
     struct endpoint *endpoint; /* that is asked */
-    unsigned freezes_before;   /* of that endpoint, when the call began */
+    uint64_t frozen_before_ns; /* of that endpoint, when the call began */
     uint64_t called_s;
     bool was_repeated; /* the call to that endpoint */
     struct call call;

@@ -35,7 +35,7 @@ static void on_call_end(struct call *call)
     if (call->result == CURLE_OPERATION_TIMEDOUT && !call->deserves_repeat) {
         log_seldom(LOG_WARN, "proxy.member_frozen", LOG_S("url", probe->endpoint->url),
                    LOG_S("do", "check that member: copse status"));
-        probe->endpoint->freezes++;
+        probe->endpoint->frozen_ns = probe->begun_ns;
         endpoints_put_last(probe->endpoints, probe->endpoint);
     }
     end_call(probe);
@@ -49,6 +49,7 @@ void probe_start(struct probe *probe, struct endpoints *endpoints, struct endpoi
     probe->endpoints = endpoints_ref(endpoints);
     probe->endpoint = endpoint;
     probe->is_routine = false;
+    probe->begun_ns = clock_mono_ns(&clock_system);
     call_init(&probe->call, probe->trust, endpoint->url, "/version", 0);
     curl_easy_setopt(probe->call.easy, CURLOPT_TIMEOUT_MS, TIMEOUT_MS);
     calls_begin(probe->calls, &probe->call, TIMEOUT_MS, on_call_end);

@@ -1,7 +1,8 @@
 /* A frozen member keeps its connections open and never responds. To a request, it looks like a slow
  * member or a quiet watch. So while a request waits, the proxy asks that member for its version,
  * over a new connection. Any response will do. Without one, the endpoint is left out for a while.
- * If it was silent, its `freezes` also goes up, and the requests that wait there give up.
+ * If it was silent, the requests that wait there also give up. A response that began after the
+ * probe goes on, because it shows that the member is back.
  *
  * A request whose connection breaks also starts a probe, because the request may be at fault. The
  * member is left out only if the probe fails too.
@@ -24,6 +25,7 @@ struct probe {
     /* private */
     struct httpd_event timer;
     bool is_routine;
+    uint64_t begun_ns;
     struct call call;
     struct endpoints *endpoints; /* a reference; NULL while no member is asked */
     struct endpoint *endpoint;

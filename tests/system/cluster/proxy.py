@@ -269,6 +269,28 @@ def test_a_slow_member_is_waited_for():
         assert "proxy.member_frozen" not in p.log(), p.log()
 
 
+def test_a_watch_goes_on_if_its_member_is_back():
+    """The member begins its response while a probe waits in vain. The event follows the next probe."""
+    watches, probes = {}, []
+
+    def thaws(connection, request):
+        member = connection.getsockname()
+        if not request.startswith(b"GET /version "):
+            watches[member] = connection
+            connection.recv(1)
+        elif member not in watches:
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
+        else:
+            probes.append(member)
+            watches[member].sendall(CHUNKED if probes.count(member) == 1 else b"6\r\nevent\n\r\n0\r\n\r\n")
+            connection.recv(1)
+    with Cluster(0) as g, FakeMember(thaws) as a, FakeMember(thaws) as b:
+        a.urls = [a.url, b.url]
+        p = proxy_of(g, "--initial-cluster", "m=" + a.url)
+        assert p.ask("GET", "/v2/keys/a?wait=true") == (200, b"event\n")
+        p.logs("proxy.member_frozen")
+
+
 def test_the_last_member_gets_a_second_connection():
     """It never answers the handshake."""
     with Cluster(0) as g, FakeMember(None) as fake, socket.create_server(("127.0.0.1", 0)) as mute:
