@@ -73,13 +73,24 @@ static void drop_oldest(struct history *y)
         drop_block(y);
 }
 
+/* One step under the lock, because readers expect events in each block but the newest. */
 void history_reset(struct history *y, uint64_t last)
 {
+    struct event_list old = {
+        .blocks = mem_dup(y->blocks + y->first, y->n_blocks * sizeof(struct event_block *)),
+        .n_blocks = y->n_blocks};
+    struct event_block *empty = event_block_new();
+    empty->begun_ms = y->now_ms;
+
+    pthread_mutex_lock(&y->lock);
     atomic_store(&y->lost, last);
-    begin_block(y);
-    while (y->n_blocks > 1)
-        drop_block(y);
-    y->events = y->bytes = 0;
+    y->blocks[0] = empty;
+    y->first = 0;
+    y->n_blocks = 1;
+    pthread_mutex_unlock(&y->lock);
+
+    event_list_fini(&old);
+    y->events = y->bytes = y->block_bytes = y->dropped = 0;
     y->last = last;
 }
 
