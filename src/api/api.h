@@ -98,7 +98,6 @@ struct api_result {
     enum api_counted counted;
     struct api_reply reply;
     struct proposal *proposal; /* API_PROPOSE: given, without owner and done */
-    size_t reserved_bytes;     /* API_PROPOSE: to reserve among the bodies */
     struct quorum_read *read;  /* API_READ: given, without owner and done; from mem_zalloc */
     struct secret *secret;     /* API_SECRET: given, without owner and done */
     struct watch_spec watch;   /* API_WATCH: given */
@@ -141,4 +140,6 @@ void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint
 bool api_listing_more(struct api_listing *l, struct buf *b, size_t max);
 /* Whether it keeps a version of the tree. The results of a transaction do not. */
 bool api_listing_is_pinned(const struct api_listing *l);
+/* Its part of the memory that it holds together with other listings. */
+size_t api_listing_held_bytes(const struct api_listing *l);
 void api_listing_free(struct api_listing *l);

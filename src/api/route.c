@@ -74,6 +74,7 @@ static void dispatch(struct api_call *call, struct api_result *out)
                          "with its port; in nginx: proxy_set_header Host $http_host"));
     } else if (admits(r, call, out)) {
         r->handle(call, out);
+        out->reply.is_probe = (r->flags & ROUTE_HEALTH) != 0;
         if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)
             out->counted = api_counted_as(call->rq->method);
     }
@@ -130,7 +131,7 @@ void api_read_reply(struct api *a, unsigned slot, const struct api_request *rq,
     *out = (struct api_result){.outcome = API_REPLY};
     if (done->code == V2_OK && done->is_catch_up)
         note_caught_up(a, slot);
-    if (done->code == V2_OK || done->is_pause)
+    if (done->code == V2_OK)
         api_handle(a, slot, &confirmed, out);
     else if (done->refusal != NULL)
         api_try_later(&out->reply, done->refusal);

@@ -17,6 +17,8 @@
 #define SHORT_PERCENT 80
 #define TRIM_PAUSE_MS 100
 #define SHORT_MS      2000
+/* Of the limit: so much may be claimed between two measurements. */
+#define UNMEASURED_PARTS 64
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
 {
@@ -24,8 +26,10 @@ void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
                                      .spare_bytes = memory_spare(limit_bytes, 0),
                                      .least_limit_bytes = limit_bytes,
                                      .least_spare_bytes = memory_spare(limit_bytes, 0),
+                                     .free_bytes = memory_spare(limit_bytes, 0),
                                      .peers_free_bytes = UINT64_MAX,
                                      .data_limit_bytes = memory_data_limit(limit_bytes)};
+    client_memory_init(&budget->clients);
 }
 
 uint64_t memory_data_limit(uint64_t limit_bytes)
@@ -70,6 +74,37 @@ uint64_t memory_ceiling(const struct memory_budget *budget)
     return budget != NULL ? memory_ceiling_of(budget->limit_bytes) : UINT64_MAX;
 }
 
+static uint64_t set_free_bytes(struct memory_budget *budget, uint64_t size_bytes)
+{
+    uint64_t bytes = num_excess(memory_ceiling(budget) / 100 * RELIEVED_PERCENT, size_bytes);
+    atomic_store(&budget->free_bytes, bytes);
+    return bytes;
+}
+
+/* Returns false if the heap has just been trimmed already. */
+static bool trim(struct memory_budget *budget)
+{
+    if (clock_mono_ms() < atomic_load(&budget->next_trim_ms))
+        return false;
+    mem_trim();
+    atomic_store(&budget->next_trim_ms, clock_mono_ms() + TRIM_PAUSE_MS);
+    return true;
+}
+
+static uint64_t size_now(const struct memory_budget *budget)
+{
+    return memory_resident() + atomic_load(&budget->promised_bytes);
+}
+
+void memory_budget_note_use(struct memory_budget *budget, uint64_t bytes)
+{
+    if ((budget->unmeasured_bytes += bytes) < budget->limit_bytes / UNMEASURED_PARTS)
+        return;
+    atomic_store(&budget->unmeasured_bytes, 0);
+    if (set_free_bytes(budget, size_now(budget)) == 0 && trim(budget))
+        set_free_bytes(budget, size_now(budget));
+}
+
 void memory_budget_measured(struct memory_budget *budget, uint64_t resident_bytes,
                             uint64_t data_bytes)
 {
@@ -77,44 +112,25 @@ void memory_budget_measured(struct memory_budget *budget, uint64_t resident_byte
     uint64_t usual_bytes = memory_data_limit(budget->limit_bytes);
     bool lowered = atomic_load(&budget->data_limit_bytes) < usual_bytes;
     resident_bytes += atomic_load(&budget->promised_bytes);
-    if (resident_bytes < ceiling_bytes / 100 * RELIEVED_PERCENT)
+    if (set_free_bytes(budget, resident_bytes) > 0)
         atomic_store(&budget->data_limit_bytes, usual_bytes);
     else if (resident_bytes > ceiling_bytes / 100 * CROWDED_PERCENT && !lowered)
         atomic_store(&budget->data_limit_bytes, num_min(usual_bytes, data_bytes));
     atomic_store(&budget->exhausted, resident_bytes > ceiling_bytes);
 }
 
-bool memory_hold(struct memory_hold *hold, size_t bytes)
+size_t memory_for_watchers(const struct memory_budget *budget)
 {
-    memory_release(hold);
-    if (bytes <= MEMORY_HOLD_SMALL || hold->budget == NULL)
-        return true;
-    size_t share_bytes = memory_share(hold->budget, SHARE_HELD);
-    atomic_size_t *held_bytes = &hold->budget->held_bytes[hold->kind];
-    size_t others = atomic_load(held_bytes);
-    do {
-        if (others > 0 && others + bytes > share_bytes)
-            return false;
-    } while (!atomic_compare_exchange_weak(held_bytes, &others, others + bytes));
-    hold->bytes = bytes;
-    return true;
-}
-
-size_t memory_hold_most(const struct memory_budget *budget)
-{
-    return budget != NULL ? (size_t)(atomic_load(&budget->spare_bytes) / 2) : SIZE_MAX;
+    size_t least_bytes = memory_share(budget, SHARE_WATCHERS);
+    if (budget == NULL || memory_is_short(budget))
+        return least_bytes;
+    size_t free_bytes = (size_t)atomic_load(&budget->free_bytes);
+    return num_max(least_bytes, num_min(free_bytes / 2, memory_share(budget, SHARE_BURST)));
 }
 
 size_t memory_write_most(const struct memory_budget *budget)
 {
     return budget != NULL ? (size_t)(atomic_load(&budget->least_spare_bytes) / 4 * 3) : SIZE_MAX;
-}
-
-size_t memory_hold_room(const struct memory_budget *budget)
-{
-    size_t others = budget != NULL ? atomic_load(&budget->held_bytes[HOLD_READ]) : 0;
-    return others > 0 ? num_excess(memory_share(budget, SHARE_HELD), others)
-                      : memory_hold_most(budget);
 }
 
 static uint64_t margin_above_ceiling(uint64_t limit_bytes)
@@ -127,7 +143,7 @@ static bool fits_now(struct memory_budget *budget, uint64_t bytes)
 {
     uint64_t margin_bytes = margin_above_ceiling(budget->limit_bytes);
     uint64_t usable_bytes = num_min(margin_bytes, num_excess(2 * margin_bytes, bytes));
-    uint64_t size_bytes = memory_resident() + atomic_load(&budget->promised_bytes) + bytes;
+    uint64_t size_bytes = size_now(budget) + bytes;
     if (size_bytes > memory_ceiling(budget) / 100 * SHORT_PERCENT)
         atomic_store(&budget->short_until_ms, clock_mono_ms() + SHORT_MS);
     return num_excess(size_bytes, usable_bytes) <= memory_ceiling(budget);
@@ -135,21 +151,8 @@ static bool fits_now(struct memory_budget *budget, uint64_t bytes)
 
 bool memory_has_room(struct memory_budget *budget, uint64_t bytes)
 {
-    if (budget == NULL || bytes <= MEMORY_HOLD_SMALL || fits_now(budget, bytes))
-        return true;
-    if (clock_mono_ms() < atomic_load(&budget->next_trim_ms))
-        return false;
-    mem_trim();
-    atomic_store(&budget->next_trim_ms, clock_mono_ms() + TRIM_PAUSE_MS);
-    return fits_now(budget, bytes);
-}
-
-bool memory_hold_growing(struct memory_hold *hold, size_t bytes)
-{
-    if (bytes / MIB == hold->bytes / MIB || memory_has_room(hold->budget, 2 * MIB))
-        return memory_hold(hold, bytes);
-    memory_release(hold);
-    return false;
+    return budget == NULL || bytes <= MEMORY_HOLD_SMALL || fits_now(budget, bytes) ||
+           (trim(budget) && fits_now(budget, bytes));
 }
 
 /* The reports of the peers do not show the latest writes yet, so these count as if they still

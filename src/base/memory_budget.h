@@ -2,10 +2,12 @@
  *
  *     | program | data, up to memory_data_limit() | spare |
  *
- * Everything else that grows is bounded by a share of the spare memory. So buffers are generous
- * while there is little data, and shrink as it grows. Any thread; a NULL budget has no limit. */
+ * Requests get their part of the spare memory from client_memory.h. Everything else that grows is
+ * bounded by a share of it. So buffers are generous while there is little data, and shrink as it
+ * grows. Any thread; a NULL budget has no limit. */
 #pragma once
 
+#include "base/client_memory.h"
 #include "base/err.h"
 
 #include <stdatomic.h>
@@ -23,30 +25,26 @@
 /* The value is the divisor of the spare memory. */
 enum memory_share {
     SHARE_CONNECTIONS = 2, /* of clients */
-    SHARE_BODIES = 6,      /* of requests and responses */
     SHARE_EVENTS = 10,     /* kept for waitIndex */
     SHARE_LOG = 10,        /* entries between two snapshots; three times as much may be cached */
     SHARE_PINNED = 8,      /* old versions, beyond the data limit */
-    SHARE_HELD = 4,        /* each kind of struct memory_hold */
-    SHARE_WATCHERS = 16,   /* each: unread events, states, and lines of stalled watchers */
+    SHARE_BURST = 4,       /* events that watchers have yet to read, at most */
+    SHARE_WATCHERS = 16,   /* the same if no memory is free; and the states that they are sent */
     SHARE_LISTINGS = 16,   /* the cache of rendered listings */
     SHARE_PEER = 16,       /* one queue of frames */
     SHARE_UNAPPLIED = 48,  /* entries on their way, each of which is copied several times */
 };
 
-/* Each kind has its own share, so that a large write cuts off no reader, and waits for none. */
-enum hold_kind { HOLD_READ, HOLD_WRITE, HOLD_KINDS };
-
 struct memory_budget {
     uint64_t limit_bytes;
-    _Atomic uint64_t spare_bytes;         /* the engine writes */
-    atomic_bool wants_pins_back;          /* the engine writes */
-    atomic_size_t held_bytes[HOLD_KINDS]; /* by all of struct memory_hold */
-    atomic_size_t promised_bytes;         /* buffers of connections that are not resident yet */
-    _Atomic uint64_t refused_writes;      /* with HTTP 507, since the start */
+    _Atomic uint64_t spare_bytes;    /* the engine writes */
+    atomic_bool wants_pins_back;     /* the engine writes */
+    atomic_size_t promised_bytes;    /* buffers of connections that are not resident yet */
+    _Atomic uint64_t refused_writes; /* with HTTP 507, since the start */
     /* memory_budget_measured writes: */
     _Atomic uint64_t
-        data_limit_bytes; /* memory_data_limit(), or less if the process is too large */
+        data_limit_bytes;        /* memory_data_limit(), or less if the process is too large */
+    _Atomic uint64_t free_bytes; /* by which the process can grow before it is crowded */
     atomic_bool exhausted;
     /* The engine writes these, from the reports of the members: */
     _Atomic uint64_t least_limit_bytes, least_spare_bytes; /* of the smallest member */
@@ -54,6 +52,8 @@ struct memory_budget {
     /* For memory_has_room and memory_admit_write. The times are monotonic. */
     _Atomic uint64_t next_trim_ms, short_until_ms;
     _Atomic uint64_t unreported_bytes, unreported_until_ms;
+    _Atomic uint64_t unmeasured_bytes; /* for memory_budget_note_use */
+    struct client_memory clients;
 };
 
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes);
@@ -63,6 +63,9 @@ void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes);
  * memory is exhausted. */
 void memory_budget_measured(struct memory_budget *budget, uint64_t resident_bytes,
                             uint64_t data_bytes);
+/* A request is about to use BYTES. A burst is quicker than memory_budget_measured, so this updates
+ * free_bytes after each small part of the limit. */
+void memory_budget_note_use(struct memory_budget *budget, uint64_t bytes);
 /* The memory that is spare beside DATA_BYTES. Never less than at the data limit. */
 uint64_t memory_spare(uint64_t limit_bytes, uint64_t data_bytes);
 /* The most data that a member with this limit accepts. */
@@ -80,43 +83,20 @@ static inline size_t memory_share(const struct memory_budget *budget, enum memor
     return (size_t)(atomic_load_explicit(&budget->spare_bytes, memory_order_relaxed) / share);
 }
 
-/* Memory that a request makes the member keep for a while, beyond its body: a past tree, or copies
- * of large values. Starts with its budget, and no bytes. */
-struct memory_hold {
-    struct memory_budget *budget;
-    size_t bytes;
-    enum hold_kind kind;
-};
-
-#define MEMORY_HOLD_SMALL 131072 /* up to so many bytes are not counted */
-
-/* From now on HOLD keeps BYTES. Returns false, and keeps nothing, if all holds of its kind would
- * have more than their share. One alone always succeeds. */
-bool memory_hold(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
-static inline void memory_release(struct memory_hold *hold)
-{
-    if (hold->bytes > 0)
-        atomic_fetch_sub(&hold->budget->held_bytes[hold->kind], hold->bytes);
-    hold->bytes = 0;
-}
-/* For those who know the size before they allocate: the most that one hold should take when it is
- * alone, and the most that a new one can take now. */
-size_t memory_hold_most(const struct memory_budget *budget);
-size_t memory_hold_room(const struct memory_budget *budget);
+/* The memory for events that watchers have yet to read. It is generous while memory is free. */
+size_t memory_for_watchers(const struct memory_budget *budget);
 /* The most that one write may need while it is applied. Every member applies it, so the smallest
  * one decides, even while it is down. */
 size_t memory_write_most(const struct memory_budget *budget);
 
-/* The shares add up to more than the spare memory, and one large request may exceed its share. So
- * such a request is also compared with the real size of the process. Returns false if BYTES more
+/* Pools and shares add up to more than the spare memory, and one request may exceed its pool. So
+ * a large request is also compared with the real size of the process. Returns false if BYTES more
  * would take it above its ceiling. A request of moderate size may use the margin above the
  * ceiling, so that a full member can still replace and delete values. */
 bool memory_has_room(struct memory_budget *budget, uint64_t bytes);
 /* The same for a write. If it exceeds that margin, it needs room on the other members too, and
  * counts against them until their reports can show it. */
 bool memory_admit_write(struct memory_budget *budget, uint64_t bytes);
-/* memory_hold for a buffer that grows item by item. It also asks memory_has_room after each MiB. */
-bool memory_hold_growing(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
 /* True for a moment after memory_has_room has found little room, or none. */
 bool memory_is_short(const struct memory_budget *budget);
 

@@ -137,10 +137,11 @@ static void propose(const struct api_call *call, const struct account_op *op,
                     struct api_result *out)
 {
     struct command c = {.kind = COMMAND_ACCOUNT, .account = *op};
+    if (!api_claim_for_write(call, result_bytes(accounts_of(call), op), 0, out))
+        return;
     struct api_write *write = api_propose(call, &c, accounts_reply, out);
     if (write == NULL)
         return;
-    out->reserved_bytes = result_bytes(accounts_of(call), op);
     write->variant = op->verb;
     buf_span(&write->text, op->name);
 }

@@ -114,10 +114,12 @@ void api_try_later(struct api_reply *out, const char *cause)
 
 void api_no_room(struct api_reply *out, bool for_good)
 {
-    if (for_good)
+    if (for_good) {
         api_error(out, V2_NO_MEMORY, SPAN("ask for less at a time, or raise --max-memory"), 0);
-    else
-        api_try_later(out, "etcdserver: too many requests");
+        return;
+    }
+    api_try_later(out, "etcdserver: too many requests");
+    out->lacks = LACKS_A_HOLD;
 }
 
 bool api_reply_fits(struct api_reply *out, struct memory_budget *budget, size_t other_bytes)

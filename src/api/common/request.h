@@ -32,6 +32,7 @@ struct api_request {
                               ptr NULL: none */
     struct span address;   /* where it comes from: bytes that stand for one client */
     struct span body;
+    struct memory_claim *memory; /* for a write, until its response is sent; NULL: no limit */
     bool has_body;               /* also for methods whose body is not kept */
     const struct secret *secret; /* what the request had to wait for, done; NULL: nothing yet */
     bool confirmed;              /* what is read here is as new as the request asks */
@@ -64,6 +65,9 @@ struct api_reply {
     int status;
     enum api_type type;
     bool changed;    /* a write, done or refused, whatever the method */
+    bool is_probe;   /* of health or metrics, so it never waits for memory */
+    /* HTTP 503 for a lack of memory. Nothing was done, so the request can wait instead. */
+    enum { LACKS_NOTHING, LACKS_ITS_CLAIM, LACKS_A_HOLD } lacks;
     bool cluster_id; /* X-Etcd-Cluster-Id */
     bool has_etcd_index, has_raft;
     uint64_t etcd_index, raft_index, raft_term;

@@ -14,7 +14,7 @@ struct shared_past {
     struct buf key;
     uint64_t index;
     struct memory_hold memory;
-    unsigned readers;
+    atomic_uint readers; /* changes under the lock */
     struct list place;
 };
 
@@ -80,6 +80,11 @@ struct shared_past *shared_past_take(const struct api_call *call, struct span ke
 const struct past_tree *shared_past_tree(const struct shared_past *past)
 {
     return past->tree;
+}
+
+size_t shared_past_bytes_of_each(const struct shared_past *past)
+{
+    return past->store != NULL ? past->memory.bytes / atomic_load(&past->readers) : 0;
 }
 
 static bool is_last_reader(struct shared_past *past)

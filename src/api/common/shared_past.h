@@ -16,3 +16,5 @@ struct shared_past *shared_past_take(const struct api_call *call, struct span ke
 const struct past_tree *shared_past_tree(const struct shared_past *past);
 /* NULL is fine. */
 void shared_past_release(struct shared_past *past);
+/* The memory that it holds, divided among its readers. */
+size_t shared_past_bytes_of_each(const struct shared_past *past);

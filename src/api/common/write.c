@@ -64,9 +64,12 @@ static uint64_t txn_need_bytes(const struct node *root, const struct txn *t)
     return bytes;
 }
 
-static void refuse_too_large(struct memory_budget *budget, uint64_t bytes, uint64_t most_bytes,
-                             struct api_reply *out)
+/* Returns true if it has refused a write that needs BYTES, because they can never fit. */
+static bool refuse_too_large(struct memory_budget *budget, uint64_t bytes, struct api_reply *out)
 {
+    uint64_t most_bytes = memory_write_most(budget);
+    if (bytes <= most_bytes)
+        return false;
     atomic_fetch_add(&budget->refused_writes, 1);
     log_seldom(LOG_WARN, "memory.write_too_large", LOG_U("needs_bytes", bytes),
                LOG_U("limit_bytes", most_bytes), LOG_S("effect", "the write is refused"),
@@ -78,6 +81,7 @@ static void refuse_too_large(struct memory_budget *budget, uint64_t bytes, uint6
                (double)bytes / MIB, (double)most_bytes / MIB);
     api_error(out, V2_NO_MEMORY, buf_as_span(&cause), 0);
     buf_fini(&cause);
+    return true;
 }
 
 /* Deleting one key never gets HTTP 507, because that is how a full member gets room again. But it
@@ -88,51 +92,22 @@ static bool deletes_one_key(const struct command *c)
            (c->kind == COMMAND_LEASE && c->lease.verb == LEASE_END);
 }
 
-/* Memory is often short only because of the previous write, and many clients do not retry. So a
- * request that has not waited yet is handled again after a pause, unless its body would crowd out
- * other requests meanwhile. A second pause would exceed the time limit of etcdctl. */
-static void pause_or_refuse(const struct api_call *call, struct api_result *out)
+bool api_claim_for_write(const struct api_call *call, uint64_t bytes, uint64_t freed_bytes,
+                         struct api_result *out)
 {
-    size_t body_bytes_max = memory_share(call->api->memory, SHARE_BODIES) / 4 * 3;
-    if (call->rq->body.len > body_bytes_max || !api_waits(call, false, UINT64_MAX, out)) {
-        api_try_later(&out->reply, NO_ROOM_NOW);
-        return;
-    }
-    out->read->is_pause = out->read->has_timeout = true;
-    out->read->timeout_s = MEMORY_REPORTED_S;
-}
-
-/* What a write needs beyond the body of its request. */
-struct need {
-    uint64_t bytes;
-    uint64_t freed_bytes; /* resident now, and freed before it is applied */
-};
-
-/* Returns false, with a refusal or a pause, if there is no room for the write. */
-static bool reserve(const struct api_call *call, struct memory_hold *memory, struct need need,
-                    size_t most_bytes, struct api_result *out)
-{
-    /* The server counts what is too small for a hold among the bodies. */
-    out->reserved_bytes = num_min(need.bytes, MEMORY_HOLD_SMALL);
-    if (need.bytes <= MEMORY_HOLD_SMALL)
+    struct memory_need need = {POOL_WRITES, bytes, num_excess(bytes, freed_bytes)};
+    if (call->rq->memory == NULL || memory_claim(call->rq->memory, need))
         return true;
-    uint64_t more_bytes = num_excess(need.bytes, need.freed_bytes);
-    /* The largest writes exclude each other, but leave a part of the share to smaller ones. */
-    size_t held_bytes = num_min(need.bytes, memory_share(memory->budget, SHARE_HELD) / 4 * 3);
-    if (need.bytes > most_bytes)
-        refuse_too_large(memory->budget, need.bytes, most_bytes, &out->reply);
-    else if (!memory_hold(memory, held_bytes) || !memory_admit_write(memory->budget, more_bytes))
-        pause_or_refuse(call, out);
-    else
-        return true;
-    memory_release(memory);
+    /* While it waits, nothing more is left to be freed. And it will begin as soon as it just fits,
+     * so the estimate needs a margin. */
+    call->rq->memory->need.new_bytes = bytes + bytes / 8;
+    api_try_later(&out->reply, NO_ROOM_NOW);
+    out->reply.lacks = LACKS_ITS_CLAIM;
     return false;
 }
 
-/* Takes MEMORY. */
 static struct api_write *propose(const struct api_call *call, struct command *c,
-                                 struct memory_hold memory, api_write_replier *reply,
-                                 struct api_result *out)
+                                 api_write_replier *reply, struct api_result *out)
 {
     /* A user needs the feature level of history, which the first rule has brought. */
     if (call->view->caller.kind == CALLER_USER && changes_keys(c->kind) &&
@@ -141,14 +116,12 @@ static struct api_write *propose(const struct api_call *call, struct command *c,
     struct blob *command = command_encode(c);
     if (!is_readable(command)) {
         blob_unref(command);
-        memory_release(&memory);
         api_message(&out->reply, 500, SPAN("Internal Server Error"));
         return NULL;
     }
     struct api_write *write = mem_zalloc(sizeof *write);
     write->proposal.command = command;
     write->reply = reply;
-    write->memory = memory;
     out->proposal = &write->proposal;
     out->outcome = API_PROPOSE;
     write->proposal.is_heartbeat = c->kind == COMMAND_STORE && (c->op.flags & OP_REFRESH) != 0 &&
@@ -159,33 +132,33 @@ static struct api_write *propose(const struct api_call *call, struct command *c,
 struct api_write *api_propose(const struct api_call *call, struct command *c,
                               api_write_replier *reply, struct api_result *out)
 {
-    struct memory_hold memory = {.budget = call->api->memory, .kind = HOLD_WRITE};
-    size_t most_bytes = memory_write_most(memory.budget);
-    struct need need = {0};
-    if (c->kind == COMMAND_STORE && !write_cost_is_small(root_of(call), &c->op, most_bytes))
-        need.bytes = write_cost_bytes(root_of(call), &c->op);
+    struct memory_budget *budget = call->api->memory;
+    uint64_t bytes = 0;
+    if (c->kind == COMMAND_STORE &&
+        !write_cost_is_small(root_of(call), &c->op, memory_write_most(budget)))
+        bytes = write_cost_bytes(root_of(call), &c->op);
     else if (c->kind == COMMAND_LEASE)
-        need.bytes = write_cost_bytes(
+        bytes = write_cost_bytes(
             root_of(call),
             &(struct store_op){.verb = OP_PUT, .path = c->lease.key, .value = c->lease.value});
-    if (need.bytes > 0 &&
-        !reserve(call, &memory, need, deletes_one_key(c) ? SIZE_MAX : most_bytes, out))
+    if (bytes > 0 && ((!deletes_one_key(c) && refuse_too_large(budget, bytes, &out->reply)) ||
+                      !api_claim_for_write(call, bytes, 0, out)))
         return NULL;
-    return propose(call, c, memory, reply, out);
+    return propose(call, c, reply, out);
 }
 
 struct api_write *api_propose_txn(const struct api_call *call, const struct txn *txn,
                                   api_write_replier *reply, struct api_result *out)
 {
-    struct memory_hold memory = {.budget = call->api->memory, .kind = HOLD_WRITE};
-    struct need need = {.bytes = txn_need_bytes(root_of(call), txn),
-                        .freed_bytes = call->rq->body.len}; /* it has been decoded */
-    if (!reserve(call, &memory, need, memory_write_most(memory.budget), out))
+    uint64_t bytes = txn_need_bytes(root_of(call), txn);
+    if (refuse_too_large(call->api->memory, bytes, &out->reply) ||
+        !api_claim_for_write(call, bytes, call->rq->body.len, out)) /* the body has been decoded */
         return NULL;
     struct buf packed = {0};
+    buf_reserve(&packed, call->rq->body.len); /* growing would leave resident holes in the heap */
     struct command c = {.kind = txn_pack(&packed, txn)};
     c.txn = buf_as_span(&packed);
-    struct api_write *write = propose(call, &c, memory, reply, out);
+    struct api_write *write = propose(call, &c, reply, out);
     buf_fini(&packed);
     return write;
 }
@@ -224,6 +197,5 @@ void api_write_reply(struct proposal **p, struct api_reply *out)
     blob_unref(done->member.info);
     buf_fini(&done->cause);
     buf_fini(&write->text);
-    memory_release(&write->memory);
     mem_free(write);
 }

@@ -15,8 +15,13 @@ struct api_write {
     /* What the feature remembers of the request. Freed with the write. */
     uint64_t variant;
     struct buf text;
-    struct memory_hold memory; /* for its new and old values */
 };
+
+/* Claims the BYTES that a write needs beyond its body. FREED_BYTES are resident now, and are freed
+ * before it is applied. Returns false, with a reply, if there is no room. The functions below do
+ * this for keys and leases. */
+bool api_claim_for_write(const struct api_call *call, uint64_t bytes, uint64_t freed_bytes,
+                         struct api_result *out);
 
 /* Makes the command the result of the call, and adds the user to it. Returns NULL, with another
  * result, if no member could read the command from the log, or there is no memory to apply it. */

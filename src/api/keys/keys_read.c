@@ -89,17 +89,19 @@ static void show(const struct api_call *call, struct found *found, const struct 
     }
     if (!begin_reply(call, found->node, k, &out->reply))
         return;
-    if (bare_value)
+    if (bare_value) {
         buf_span(&out->reply.body, view.value);
-    else if (view.dir || k->scope.keys || k->has_at)
+    } else if (view.dir || k->scope.keys || k->has_at) {
         list(call, found, k, out);
-    else if (view.value.len > MEMORY_HOLD_SMALL &&
-             !memory_has_room(call->api->memory, jsonw_str_bytes(view.value)))
+    } else if (view.value.len > MEMORY_HOLD_SMALL &&
+               !memory_has_room(call->api->memory, jsonw_str_bytes(view.value))) {
         api_try_later(&out->reply, "etcdserver: too many requests for the free memory: retry, add "
                                    "the parameter raw, or raise --max-memory");
-    else
+        out->reply.lacks = LACKS_A_HOLD;
+    } else {
         render_get_node(&out->reply.body, found->node, k->path,
                         engine_render_time(call->api->engine));
+    }
 }
 
 void keys_read(const struct api_call *call, const struct keys_request *k, struct api_result *out)

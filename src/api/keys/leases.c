@@ -90,9 +90,9 @@ static void show_list(const struct api_call *call, struct api_result *out)
         api_no_room(&out->reply, false);
         return;
     }
-    /* The list and the body share one hold, because only one may exceed the share. */
+    /* The list and the body share one hold, because two large holds exclude each other. */
     out->reply.memory = l->memory;
-    l->memory.bytes = 0;
+    l->memory = (struct memory_hold){0};
     lease_list_sort(&l->list);
     buf_lit(b, "{\"leases\":[");
     for (uint32_t i = 0; i < l->list.n; i++) {

@@ -9,12 +9,14 @@
 #define LIMIT_LINE_BYTES (16 * (size_t)LIMIT_FORM_BYTES)
 /* How far a too large body is still read off before the connection is cut. */
 #define LIMIT_DRAIN_BYTES (LIMIT_FORM_BYTES + 262144)
-/* Bytes of bodies, of requests and of replies, that are kept at a time, for all clients together,
- * counted of each above LIMIT_BODY_SMALL_BYTES; at most a quarter of the memory that there is, but
- * always one request. More of a request is read off and refused with 503,
- * as is what would be read; what a write has done is told in any case. */
-#define LIMIT_BODIES_BYTES     268435456
+/* Bytes of the bodies that a proxy keeps at a time; at most a quarter of its memory. */
+#define LIMIT_BODIES_BYTES 268435456
+/* A response up to this size is given to libmicrohttpd in one piece. */
 #define LIMIT_BODY_SMALL_BYTES 65536
+/* So long, a request waits for memory before it gets HTTP 503. copse's own client and etcd's give
+ * up after 2 s, so they get the short wait. */
+#define LIMIT_MEMORY_WAIT_MS       7000
+#define LIMIT_MEMORY_SHORT_WAIT_MS 1000
 /* A listing that leaves as a whole, since as many as can be are on their way in pieces: a larger
  * one is 503 then. At most a quarter of the bytes above. */
 #define LIMIT_LISTING_BYTES 16777216

@@ -4,6 +4,7 @@
 #include "net/httpd/httpd_priv.h"
 
 #include <linux/sockios.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 
 /* So long, a stopping server waits for a client that has just connected, and again for one that has
@@ -41,6 +42,13 @@ bool conn_is_new(const struct conn *c)
 const struct sockaddr *httpd_client_address(struct httpd_conn *conn)
 {
     return &conn_of(conn)->from.any;
+}
+
+bool httpd_input_has_ended(struct httpd_conn *conn)
+{
+    struct pollfd socket = {.fd = conn->fd, .events = POLLRDHUP};
+
+    return conn->input_ended || poll(&socket, 1, 0) > 0;
 }
 
 /* ---- waiting ---- */
@@ -298,8 +306,8 @@ void conn_tick(struct conn *c)
             httpd_close(&c->pub);
         return;
     }
-    if (c->paused)
-        c->pub.moved_s = w->pub.now_s;
+    if (c->paused) /* the client is not to blame for this time */
+        c->pub.since_s = c->pub.moved_s = w->pub.now_s;
     else if (w->server->conf.idle_timeout_s > 0)
         cut_slow(c, w->server->conf.idle_timeout_s);
     if (w->service->on_second != NULL)

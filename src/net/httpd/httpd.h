@@ -37,6 +37,7 @@ struct httpd_worker {
 
     struct list conns; /* struct httpd_conn, by place */
     unsigned awaited;  /* counted by the service: mail that must come before the worker ends */
+    unsigned look_ms;  /* set by the service: the next pass comes so soon, at the latest; 0: any time */
     bool draining;     /* httpd_drain or httpd_stop was called */
     uint64_t now_s;    /* monotonic, of this pass */
 };
@@ -88,11 +89,15 @@ struct span httpd_find_header(const struct httpd_head *head, const char *name);
 /* TARGET without its query. */
 struct span httpd_path(struct span target);
 const struct sockaddr *httpd_client_address(struct httpd_conn *conn);
+/* As conn->input_ended, but it asks the socket, so it also sees an end that has just come. */
+bool httpd_input_has_ended(struct httpd_conn *conn);
 
 /* In on_head: on_end comes next, and the connection closes after the response. */
 void httpd_skip_body(struct httpd_conn *conn);
 /* In on_body: no further piece comes until httpd_continue_body, which is harmless at any time. */
 void httpd_pause_body(struct httpd_conn *conn);
+/* The same, but the present piece is not taken: it comes again. */
+void httpd_defer_body(struct httpd_conn *conn);
 void httpd_continue_body(struct httpd_conn *conn);
 
 /* ---- responses ---- */

@@ -141,6 +141,7 @@ struct conn {
     size_t head_bytes;    /* as they came */
     bool has_unread;      /* at the last tick, and the library has not moved on since */
     bool http10, is_head, has_chunks, paused;
+    bool deferred; /* the service has not taken the last piece of the body */
     bool is_last; /* the client has asked to close the connection after it */
     bool whole;   /* no more of it is read */
 

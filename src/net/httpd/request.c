@@ -30,6 +30,11 @@ void httpd_pause_body(struct httpd_conn *conn)
     conn_of(conn)->paused = true;
 }
 
+void httpd_defer_body(struct httpd_conn *conn)
+{
+    conn_of(conn)->paused = conn_of(conn)->deferred = true;
+}
+
 void httpd_continue_body(struct httpd_conn *conn)
 {
     struct conn *c = conn_of(conn);
@@ -115,8 +120,12 @@ enum MHD_Result request_on_access(void *daemon, struct MHD_Connection *mhd, cons
     } else if (*size > 0) {
         c->pub.body_bytes += *size;
         c->pub.moved_s = c->loop->pub.now_s;
+        c->deferred = false;
         c->loop->service->on_body(&c->pub, span_make(data, *size));
-        *size = 0;
+        if (c->deferred)
+            c->pub.body_bytes -= *size;
+        else
+            *size = 0;
         if (c->paused && !c->aborted)
             conn_suspend(c);
     } else if (data == NULL) { /* 0.9.75 shows the next request after a needless "100 Continue" */

@@ -39,6 +39,8 @@ static int wait_ms(struct loop *w)
         return 0;
     if (w->pub.draining)
         wait = DRAIN_MS;
+    else if (w->pub.look_ms > 0)
+        wait = (int)w->pub.look_ms;
     return pause >= 0 && (wait < 0 || wait > pause) ? pause : wait;
 }
 

@@ -1,8 +1,10 @@
 #include "server/clients/answer_request.h"
 
+#include "base/num.h"
 #include "server/clients/client_watch.h"
 #include "server/clients/cors.h"
 #include "server/clients/host.h"
+#include "server/clients/memory_wait.h"
 #include "server/clients/reply.h"
 
 #include <netinet/in.h>
@@ -36,7 +38,7 @@ static bool is_foreign(const struct request *k)
     return !k->same_origin && cors_is_foreign(k->worker->server->conf.cors, origin, k->host);
 }
 
-static struct api_request request_of(const struct request *k)
+static struct api_request request_of(struct request *k)
 {
     return (struct api_request){
         .method = k->method,
@@ -52,21 +54,24 @@ static struct api_request request_of(const struct request *k)
         .address = k->authorization.len > 0 ? address_of(k) : SPAN(""),
         .secret = k->secret,
         .body = buf_as_span(&k->body),
+        .memory = &k->work_memory,
         .has_body = k->conn->body_bytes > 0 || k->too_large,
         .body_too_large = k->too_large,
         .foreign = is_foreign(k),
     };
 }
 
-/* Gives the write to the engine. */
-static void propose(struct request *k, struct proposal *p, size_t reserved_bytes)
+/* Gives the write to the engine. A client that has left while its write waited may have written a
+ * newer value since, which this write would replace. */
+static void propose(struct request *k, struct proposal *p)
 {
     struct worker *w = k->worker;
+    bool is_unwanted = k->waits_since_ns != 0 && httpd_input_has_ended(k->conn);
 
     request_drop_body(k);
     p->owner = k;
     p->done = engine_callback_written;
-    if (request_reserve_response(k, reserved_bytes) && engine_propose(w->server->api->engine, &p)) {
+    if (!is_unwanted && engine_propose(w->server->api->engine, &p)) {
         w->loop.awaited++;
         worker_gave(w);
         return;
@@ -83,13 +88,6 @@ static void propose(struct request *k, struct proposal *p, size_t reserved_bytes
     reply_send(k, &r);
 }
 
-/* A write that has only paused for memory has changed nothing. */
-static void refuse_paused(struct request *k, struct quorum_read *pause, const char *cause)
-{
-    api_read_forget(&pause);
-    reply_unavailable(k, cause);
-}
-
 /* Gives a quorum read to the engine. */
 static void confirm(struct request *k, struct quorum_read *read)
 {
@@ -103,10 +101,6 @@ static void confirm(struct request *k, struct quorum_read *read)
         k->read = read;
         w->loop.awaited++;
         worker_gave(w);
-        return;
-    }
-    if (read->is_pause) {
-        refuse_paused(k, read, CAUSE_TOO_MANY);
         return;
     }
 
@@ -144,15 +138,57 @@ static void prove(struct request *k, struct secret *s)
         reply_unavailable(k, CAUSE_TOO_MANY);
 }
 
+/* A slow client keeps its response in memory, so that needs a claim. An event is in memory anyway,
+ * and a long list has its own hold. Replaces R by a refusal if there is no room. */
+static void claim_reply(struct request *k, struct api_reply *r)
+{
+    if (r->body.len <= MEMORY_CLAIM_SMALL || r->is_probe || r->changed || r->memory.bytes > 0)
+        return;
+    memory_claim_end(&k->work_memory);
+    if (memory_claim(&k->work_memory, (struct memory_need){POOL_READS, r->body.len, 0}))
+        return;
+    api_reply_fini(r);
+    api_error(r, V2_RAFT_INTERNAL, SPAN(CAUSE_TOO_MANY), 0);
+    reply_try_later(r);
+    r->lacks = LACKS_ITS_CLAIM;
+}
+
+/* A read that stopped half way does not know how much it needs. So it waits for more each time.
+ * Returns false if it has had the most that a read can get. */
+static bool guess_need(struct memory_claim *claim)
+{
+    size_t most_bytes = memory_hold_most(claim->hold.budget);
+    size_t bytes = num_min(num_max(4 * claim->need.bytes, MIB), most_bytes);
+
+    if (claim->hold.budget == NULL || claim->need.bytes >= most_bytes)
+        return false;
+    claim->need = (struct memory_need){POOL_READS, bytes, bytes};
+    return true;
+}
+
+static void reply_or_wait(struct request *k, struct api_reply *r)
+{
+    claim_reply(k, r);
+    if (r->lacks != LACKS_NOTHING) {
+        memory_claim_end(&k->work_memory);
+        if ((r->lacks == LACKS_ITS_CLAIM || guess_need(&k->work_memory)) &&
+            memory_wait_begin(k, &k->work_memory)) {
+            api_reply_fini(r);
+            return;
+        }
+    }
+    reply_send(k, r);
+}
+
 /* Does what api made of the request. K may be gone afterwards. */
 static void act(struct request *k, struct api_result *r)
 {
     switch (r->outcome) {
     case API_REPLY:
-        reply_send(k, &r->reply);
+        reply_or_wait(k, &r->reply);
         break;
     case API_PROPOSE:
-        propose(k, r->proposal, r->reserved_bytes);
+        propose(k, r->proposal);
         break;
     case API_READ:
         confirm(k, r->read);
@@ -182,7 +218,7 @@ static void handle(struct request *k)
         return;
     }
     api_handle(w->server->api, w->loop.number, &rq, &r);
-    if (r.counted != COUNTED_NOT)
+    if (r.counted != COUNTED_NOT && k->counted == COUNTED_NOT)
         metric_count(&w->metrics.received[r.counted], 1);
     k->counted = r.counted;
     act(k, &r);
@@ -211,6 +247,13 @@ void answer_request(struct request *k)
     }
 }
 
+void answer_again(struct request *k)
+{
+    if (k->work_memory.hold.pool == POOL_READS) /* to make room for the holds that it takes now */
+        memory_claim_end(&k->work_memory);
+    handle(k);
+}
+
 void answer_written(struct proposal *p)
 {
     struct request *k = p->owner;
@@ -222,7 +265,7 @@ void answer_written(struct proposal *p)
         reply_send(k, &r);
         return;
     }
-    (void)request_count_bytes(k, r.pieces_bytes); /* a write is answered even without room */
+    memory_claim_resize(&k->work_memory, r.pieces_bytes);
     k->listing = r.pieces;
     r.pieces = NULL;
     reply_stream(k, &r);
@@ -237,10 +280,6 @@ void answer_confirmed(struct quorum_read *read)
 
     w->loop.awaited--;
     k->read = NULL;
-    if (w->loop.draining && read->is_pause) {
-        refuse_paused(k, read, CAUSE_STOPPED);
-        return;
-    }
     if (w->loop.draining) { /* the engine may be gone */
         api_read_forget(&read);
         api_error(&r.reply, V2_RAFT_INTERNAL, SPAN(CAUSE_STOPPED), 0);

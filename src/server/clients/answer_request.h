@@ -6,6 +6,8 @@
 
 /* The request is whole, or too large to be. */
 void answer_request(struct request *k);
+/* Its wait for memory is over. */
+void answer_again(struct request *k);
 /* Each takes what came by mail. */
 void answer_written(struct proposal *p);
 void answer_confirmed(struct quorum_read *read);

@@ -129,9 +129,9 @@ static bool may_stay_stalled(struct client_watch *s)
     if (own_bytes == 0)
         return true;
     if (!has_just_stalled(s))
-        return all_bytes <= memory_share(memory, SHARE_WATCHERS);
+        return all_bytes <= memory_for_watchers(memory);
 
-    size_t room_bytes = memory_share(memory, SHARE_HELD);
+    size_t room_bytes = memory_share(memory, SHARE_BURST);
 
     if (s->sending != NULL && memory_is_short(memory))
         room_bytes = num_min(room_bytes, memory_share(memory, SHARE_WATCHERS) +

@@ -81,8 +81,6 @@ int http_server_new(struct http_server **out, const struct http_server_conf *con
     s->api = conf->api;
     if (s->conf.connections_max == 0)
         s->conf.connections_max = LIMIT_CONNECTIONS;
-    if (s->conf.bodies_bytes == 0)
-        s->conf.bodies_bytes = LIMIT_BODIES_BYTES;
     if (s->conf.head_bytes == 0)
         s->conf.head_bytes = LIMIT_HEAD_BYTES;
     if (s->conf.watchers_max == 0)

@@ -23,7 +23,6 @@ struct http_server_conf {
     const char *cors;             /* origins, as cors.h; stays the caller's */
     const char *host_names;       /* as host.h; stays the caller's */
     unsigned descriptors_kept;    /* from connections: base/descriptors.h */
-    size_t bodies_bytes;          /* 0: LIMIT_BODIES_BYTES */
     struct memory_budget *memory; /* NULL: no limit */
     unsigned watchers_max;        /* 0: as many as connections */
     /* A line for each request, and one for each that would change something; NULL: none. Borrowed

@@ -181,29 +181,17 @@ static void check_location(const struct request *k, struct api_reply *r)
     r->fixed = SPAN("Request URI Too Long\n");
 }
 
-/* What a slow client keeps here must not grow with the number of such clients. */
-static void check_room(struct request *k, struct api_reply *r)
-{
-    size_t n = r->event != NULL ? event_json(r->event).len : r->body.len;
-
-    if (request_count_bytes(k, n) || r->event != NULL || r->changed)
-        return;
-    (void)request_count_bytes(k, 0);
-    api_reply_fini(r);
-    api_error(r, V2_RAFT_INTERNAL, SPAN(CAUSE_TOO_MANY), 0);
-    reply_try_later(r);
-}
-
 static void send_whole(struct request *k, struct api_reply *r, size_t chunk_above)
 {
     check_location(k, r);
-    check_room(k, r);
+    if (r->memory.bytes == 0)
+        memory_claim_resize(&k->work_memory, r->event != NULL ? r->event->json_len : r->body.len);
 
     struct httpd_response head = begin(k, r);
     struct httpd_bytes body = take_body(r);
 
     k->piece = r->memory;
-    r->memory.bytes = 0;
+    r->memory = (struct memory_hold){0};
     head.chunked =
         body.span.len > chunk_above && r->type != API_TYPE_VALUE && r->type < API_TYPE_PAGE;
     httpd_respond(k->conn, &head, body);

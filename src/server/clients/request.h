@@ -31,10 +31,17 @@ struct request {
     struct buf if_match, if_none_match; /* all such lines, joined; ptr NULL: none */
 
     struct buf body;
+    uint64_t announced_bytes; /* of the body; 0 if it comes in chunks */
     bool too_large;
-    bool crowded_out;     /* its body found no room */
-    size_t counted_bytes; /* in bodies of the server: first of the request, then of the reply */
-    bool has_overdrawn;   /* it has set the server's `overdrawn` */
+    bool crowded_out; /* its body found no room */
+
+    /* For the body, until it is dropped. And for the write or the read, and its response. */
+    struct memory_claim body_memory, work_memory;
+    uint64_t waits_since_ns; /* monotonic: when it first had to wait for memory; 0: never */
+    bool wait_is_over;
+    struct list place; /* in the worker's waits_over */
+    uint64_t progress; /* of its client, at the last look */
+    unsigned quiet_looks;
 
     enum api_counted counted;
     int status;        /* of the reply that is on its way; 0: none yet */
@@ -56,14 +63,10 @@ struct request *request_new(struct httpd_conn *conn);
 void request_free(struct request *k);
 /* The connection is lost while another thread has K. Free K when its mail has come. */
 void request_abandon(struct request *k);
-/* Keeps BYTES, unless the body is not needed, too large, or finds no room. */
-void request_add_body(struct request *k, struct span bytes);
-/* Frees the body, in which there may be a password. It stays counted. */
+/* Keeps BYTES, unless the body is not needed, too large, or crowded out. Returns false if
+ * body_memory has been refused: then nothing is kept. */
+bool request_add_body(struct request *k, struct span bytes) CP_MUST_CHECK;
+/* Frees the body, in which there may be a password. */
 void request_drop_body(struct request *k);
-/* From now on K keeps BYTES. False: all clients together have more than there is room for. */
-bool request_count_bytes(struct request *k, size_t bytes);
-/* Counts the response of a write beforehand, because a write that is done cannot be refused.
- * Returns false if there is no room. One write is always possible, whatever readers keep. */
-bool request_reserve_response(struct request *k, size_t bytes);
 /* The user that the client's certificate names; ptr NULL: none, or it does not count. */
 struct span request_cert_user(const struct request *k);

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "server/clients/answer_request.h"
 #include "server/clients/client_watch.h"
+#include "server/clients/memory_wait.h"
 #include "server/clients/reply.h"
 #include "server/clients/request_head.h"
 #include "server/clients/request_log.h"
@@ -25,6 +26,7 @@ static void on_head(struct httpd_conn *conn, const struct httpd_head *head)
 {
     struct request *k = request_new(conn);
 
+    k->announced_bytes = head->body_bytes;
     if (request_head_take(k, head) && head->body_bytes > LIMIT_DRAIN_BYTES) {
         k->too_large = true;
         httpd_skip_body(conn);
@@ -33,10 +35,18 @@ static void on_head(struct httpd_conn *conn, const struct httpd_head *head)
 
 static void on_body(struct httpd_conn *conn, struct span bytes)
 {
-    if (conn->body_bytes > LIMIT_DRAIN_BYTES)
-        reply_to_endless(client_of(conn)->request);
-    else
-        request_add_body(client_of(conn)->request, bytes);
+    struct request *k = client_of(conn)->request;
+
+    if (conn->body_bytes > LIMIT_DRAIN_BYTES) {
+        reply_to_endless(k);
+    } else if (!request_add_body(k, bytes)) {
+        if (memory_wait_begin(k, &k->body_memory)) {
+            httpd_defer_body(conn);
+            return;
+        }
+        k->crowded_out = true;
+        request_drop_body(k);
+    }
 }
 
 static void on_end(struct httpd_conn *conn)
@@ -70,7 +80,8 @@ static void on_done(struct httpd_conn *conn)
         request_metrics_reply(&worker_of(conn->worker)->metrics, COUNTED_NOT, conn->refusal, 0);
     if (c->watch != NULL)
         client_watch_done(c->watch);
-    else if (conn->stage == HTTPD_WAITING && c->request != NULL && c->request->status == 0)
+    else if (conn->stage == HTTPD_WAITING && c->request != NULL && c->request->status == 0 &&
+             !c->request->work_memory.waits)
         request_abandon(c->request);
     if (c->request != NULL) {
         request_log_end(c->request);
@@ -88,6 +99,7 @@ void worker_init(struct worker *w, struct http_server *s)
     list_init(&w->watches_due);
     list_init(&w->watches_behind);
     list_init(&w->watches_paused);
+    list_init(&w->waits_over);
 }
 
 void worker_fini(struct worker *w)
@@ -261,6 +273,11 @@ static void on_served(struct httpd_worker *worker)
 {
     struct worker *w = worker_of(worker);
 
+    if (memory_wait_is_on(w)) {
+        for (struct request *k; (k = memory_wait_next(w)) != NULL;)
+            answer_again(k);
+    }
+    worker->look_ms = memory_wait_is_on(w) ? MEMORY_LOOK_MS : 0;
     /* Once for all that this round has for the engine: what comes together is one turn of it and
      * one write of the log. */
     worker_ring(w);

@@ -2,7 +2,8 @@
  * Calls go one way:
  *
  *     httpd ─► service ─► answer_request ─► client_watch ─► reply ─► request
- *                 ▲              └─► the engine ◄─┘
+ *                 ▲              ├─► memory_wait  │
+ *                 │              └─► the engine ◄─┘
  *                 └── mail ◄── engine_callbacks ◄┘
  */
 #pragma once
@@ -17,7 +18,8 @@
 
 #include <stdatomic.h>
 
-#define WORKERS_MAX 16
+#define WORKERS_MAX    16
+#define MEMORY_LOOK_MS 25 /* between two looks at the requests, while any waits for memory */
 _Static_assert(WORKERS_MAX <= API_HEALTH_SLOT, "each worker needs a reader slot of its own");
 
 struct accounts;
@@ -80,6 +82,8 @@ struct worker {
     bool cut;                      /* it has cut its listings and watches */
     enum settled settled;          /* what http_server_drain knows */
     uint64_t looked_s;             /* when it did what is due once a second */
+    uint64_t memory_look_ns;       /* memory_wait.c: when its next look is due */
+    struct list waits_over;        /* and the requests that have just given up */
 };
 
 struct http_server {
@@ -100,8 +104,6 @@ struct http_server {
     atomic_uint watches;         /* watches that have a client */
     atomic_size_t path_bytes;    /* of their paths, beyond what connection_bytes covers */
     atomic_size_t stalled_bytes; /* kept for watchers that do not read */
-    atomic_size_t bodies;        /* of requests and replies, see LIMIT_BODIES_BYTES */
-    atomic_bool overdrawn;       /* the response of one write may exceed the room for bodies */
     atomic_uint_fast64_t overflows, refused_watches;
     atomic_uint_fast64_t resets[RESET_REASONS];
     struct shared_pins shared_pins;

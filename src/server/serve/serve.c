@@ -137,7 +137,7 @@ static struct api_certificate first_certificate(const void *secure)
     return (struct api_certificate){first.end_s, first.file, first.remedy};
 }
 
-/* Slow readers must not fill the memory: the replies that are kept for them get a quarter of it. */
+/* The memory for the bodies that a proxy keeps. It also bounds a listing that is sent whole. */
 static size_t bodies_bytes(const struct server *s)
 {
     return num_min(num_max(s->resources.memory.limit_bytes / 4, LIMIT_FORM_BYTES),
@@ -323,7 +323,6 @@ static int server_start(struct server *s, struct err *e)
         goto close_sockets;
     size_t bodies = bodies_bytes(s);
     struct http_server_conf conf = {.workers = o->workers,
-                                    .bodies_bytes = bodies,
                                     .memory = &s->resources.memory,
                                     .listen_fds = s->listeners.clients.fds,
                                     .listen_tls = s->listeners.clients.tls,

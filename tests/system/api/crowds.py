@@ -17,6 +17,7 @@ from lib.member import Member
 
 LIMIT_MIB = 96
 LARGE = "x" * 2000000
+IMPATIENT = {"User-Agent": "Go-http-client/1.1"}  # it waits only a second for memory
 
 
 @contextlib.contextmanager
@@ -66,9 +67,10 @@ def test_reads_of_the_past():
         with crowd(m, ["GET " + path % index for index in indexes]) as statuses:
             assert set(statuses) == {200, 503}, statuses
             assert m.get("/app/0/0/addr?at=%d" % at) == old
-            assert m.ask("POST", "/v2/history/app?dryRun=true&to=%d" % at).status == 503
+            # It waits until those who do not read have been cut.
+            wait_for(lambda: m.ask("POST", "/v2/history/app?dryRun=true&to=%d" % at).json.get("written") == 20000, "no room to plan")
+            m.logs("http.client_cut")
         wait_for(lambda: m.ask("GET", path % at).body.count(b'"old') == 20000, "no room again")
-        wait_for(lambda: m.ask("POST", "/v2/history/app?dryRun=true&to=%d" % at).json.get("written") == 20000, "no room to plan")
         with crowd(m, ["GET " + path % at] * 30) as statuses:
             assert statuses == {200: 30}, statuses
             m.put("/other")
@@ -101,7 +103,7 @@ def test_responses_of_writes():
     with member(64) as m:
         m.put("/a", "x" * 60000)
         with crowd(m, ["POST /v2/txn"] * 900, body=json.dumps({"then": [{"action": "get", "key": "/a"}]}), segment_bytes=536) as statuses:
-            assert set(statuses) == {200, 503}, statuses
+            assert statuses[200] > 0 and set(statuses) <= {200, 503}, statuses
             m.put("/small")
 
 

@@ -14,9 +14,10 @@ import subprocess
 import sys
 
 from bursts import CHANGES, TXN_KEYS, WATCHES, reader, sets, transact, watches
-from crowds import crowd, member, needs_files, status_of
+from crowds import IMPATIENT, crowd, member, needs_files, status_of
 from watch_many import same
 
+from lib.client import FORM, JSON
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import NEWEST, released_program
@@ -26,11 +27,11 @@ OTHER = "tree=/other&since=now"
 
 
 def put(m, value, key="/c/k"):
-    return m.ask("PUT", "/v2/keys%s?raw" % key, value)
+    return m.ask("PUT", "/v2/keys%s?raw" % key, value, {**FORM, **IMPATIENT})
 
 
 def txn(m, operations):
-    return m.ask("POST", "/v2/txn", {"then": operations})
+    return m.ask("POST", "/v2/txn", {"then": operations}, {**JSON, **IMPATIENT})
 
 
 def put_many(m, value):
@@ -211,7 +212,7 @@ def test_reading_a_binary_value_beside_watches_and_data():
         node = wait_for(lambda: m.read("/v2/keys/c/k"), "no room to read")["node"]
         with watches(m, [OTHER] * 450):
             fill(m, 14, TEXT * 500000, "/data")
-            assert m.ask("GET", "/v2/keys/c/k").status in (200, 503)
+            assert m.ask("GET", "/v2/keys/c/k", headers=IMPATIENT).status in (200, 503)
             same(m.ask("GET", "/v2/watch?key=/data/0&timeout=0").status, 200)
             same(m.ask("GET", "/v2/watch?tree=/c&value64=true&timeout=0").status, 503)
             m.put("/b", TEXT * 300000)  # so that the response has begun

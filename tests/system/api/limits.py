@@ -199,7 +199,7 @@ def test_bodies():
 
 
 def test_replies_in_little_memory():
-    """In a container of 64 MB they may have a quarter of that, but one is always possible."""
+    """In a container of 64 MB there is room for one large reply. The next waits until a client that does not read is cut."""
     with tempfile.TemporaryDirectory() as d:
         for name in "memory.max", "memory/memory.limit_in_bytes":
             os.makedirs(os.path.dirname(os.path.join(d, name)), exist_ok=True)
@@ -213,8 +213,9 @@ def test_replies_in_little_memory():
             s.put("/escaped", "\x01" * 3000000)  # six bytes of JSON each
             first.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
             same(first.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 200", "the first")
-            same(s.ask("GET", "/v2/keys/escaped")[0], 503, "the second")
             same(s.ask("GET", "/v2/keys/nothing")[0], 404, "a small one")
+            same(s.ask("GET", "/v2/keys/escaped")[0], 200, "the second")
+            assert len(first.makefile("rb").read()) < 18000000, "the first was not cut"
             # A write that adds data would be refused as soon as the member has measured its memory.
             wrote = '{"then":[{"action":"get","key":"/escaped"},{"action":"delete","key":"/done"}]}'
             same(s.ask("POST", "/v2/txn", wrote)[0], 200, "what a write has done is told in any case")

@@ -6,12 +6,15 @@ import contextlib
 import itertools
 import json
 import sys
+import time
 
 from system.api import missing_permission
+from system.api.crowds import IMPATIENT
 
 from lib import quick_passwords
-from lib.client import Client, basic
+from lib.client import FORM, JSON, Client, basic
 from lib.harness import run, wait_for
+from lib.loop import Loop, looping
 from lib.member import Member, free_url
 
 LARGE = "v" * 20000
@@ -79,11 +82,20 @@ def statuses(m, requests, send):
 
 
 def test_no_room_for_bodies():
-    with member("--max-memory", "64M") as m, m.connect() as upload:
+    """A large upload holds most of the memory for bodies, and all later bodies wait after a second one, which does not fit."""
+    def ask(method, path, body):
+        return m.ask(method, path, body, {**(JSON if isinstance(body, dict) else FORM), **IMPATIENT})
+
+    def ask_beside_uploads(*request):
+        with m.connect() as first, m.connect() as second:
+            for upload, size in (first, 7000000), (second, 20000):
+                upload.sendall(b"PUT /v2/keys/slow?raw HTTP/1.1\r\nHost: a\r\nAccept: */*\r\nContent-Length: 9500000\r\n\r\n" + b"v" * size)
+            with looping([Loop(lambda: (first.sendall(b"v"), time.sleep(0.01)))]):  # so that it does not count as stalled
+                return ask(*request)
+    with member("--max-memory", "64M") as m:
         requests = writes(m)
-        upload.sendall(b"PUT /v2/keys/slow?raw HTTP/1.1\r\nHost: a\r\nContent-Length: 9500000\r\n\r\n" + b"v" * 9000000)
-        wait_for(lambda: m.ask("GET", "/v2/keys/set").status == 503, "the upload does not fill the room")
-        assert 503 in statuses(m, requests, m.ask)
+        wait_for(lambda: 503 in statuses(m, [("PUT", "/v2/keys/probe?raw", LARGE)], ask_beside_uploads), "the uploads leave room")
+        statuses(m, requests, ask_beside_uploads)
 
 
 def fill(m):

@@ -184,41 +184,30 @@ TEST(lack_of_memory_is_507_on_every_route)
     }
 }
 
-/* A large write beside another one, which ends during the pause or goes on. */
-static int status_after_pause(bool other_ends)
+TEST(a_write_without_its_claim_is_not_proposed)
 {
     static char value[MEMORY_HOLD_SMALL];
     struct memory_budget budget;
     memory_budget_init(&budget, 4096 * MIB);
     api.memory = &budget;
-    struct memory_hold other = {.budget = &budget, .kind = HOLD_WRITE};
-    ck_assert(memory_hold(&other, memory_share(&budget, SHARE_HELD)));
-
+    struct memory_claim claim = {.hold.budget = &budget};
     struct api_request rq = {.method = V2_M_PUT,
                              .target = SPAN("/v2/keys/a?raw"),
-                             .body = span_make(value, sizeof value)};
-    struct api_result out;
-    api_handle(&api, 3, &rq, &out);
-    ck_assert(out.outcome == API_READ && out.read->has_timeout);
-    ck_assert_uint_eq(out.read->timeout_s, MEMORY_REPORTED_S);
-    if (other_ends)
-        memory_release(&other);
-    out.read->code = V2_RAFT_INTERNAL;
-    api_read_reply(&api, 3, &rq, &out.read, &out);
-    if (out.outcome == API_PROPOSE) {
-        fake_engine_apply(&engine, out.proposal);
-        api_write_reply(&out.proposal, &out.reply);
-    }
-    int status = out.reply.status;
-    api_reply_fini(&out.reply);
-    api.memory = NULL;
-    return status;
-}
+                             .body = span_make(value, sizeof value),
+                             .memory = &claim};
 
-TEST(a_write_waits_once_for_memory)
-{
-    ck_assert_int_eq(status_after_pause(false), 503);
-    ck_assert_int_eq(status_after_pause(true), 201);
+    budget.clients.pools[POOL_WRITES].held_bytes = budget.spare_bytes;
+    struct api_reply reply = reply_to(&rq);
+    ck_assert(reply.status == 503 && reply.lacks == LACKS_ITS_CLAIM);
+    ck_assert_uint_gt(claim.need.bytes, 3 * sizeof value);
+    api_reply_fini(&reply);
+
+    budget.clients.pools[POOL_WRITES].held_bytes = 0;
+    reply = reply_to(&rq);
+    ck_assert_int_eq(reply.status, 201);
+    ck_assert_uint_eq(claim.hold.bytes, claim.need.bytes);
+    api_reply_fini(&reply);
+    api.memory = NULL;
 }
 
 TEST(nothing_is_read_while_a_snapshot_loads)

@@ -56,7 +56,6 @@ struct quorum_read {
     struct mail mail;
     void *owner;            /* the caller's own */
     bool is_catch_up;       /* the caller's own */
-    bool is_pause;          /* the caller's own: it only waits for its time limit */
     uint64_t refusal_index; /* the caller's own: the index that an error names */
     const char *refusal;    /* the caller's own: if set, a failure is HTTP 503 with this cause */
     bool holds_refusal;     /* its client would stay after a quick one: see members/checkup.h */

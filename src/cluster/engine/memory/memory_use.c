@@ -33,8 +33,8 @@ void memory_use_divide(struct memory_use *use)
     uint64_t event_bytes = least_spare_bytes / SHARE_EVENTS, wanted = use->conf->history_bytes;
     hub_limit_history(use->state->hub, wanted != 0 ? num_min(event_bytes, wanted) : event_bytes,
                       event_bytes);
-    use->state->lease_events_bytes_max = memory_share(budget, SHARE_HELD);
-    hub_limit_window(use->state->hub, memory_share(budget, SHARE_WATCHERS));
+    use->state->lease_events_bytes_max = memory_share(budget, SHARE_BURST);
+    hub_limit_window(use->state->hub, memory_for_watchers(budget));
 }
 
 static void warn_if_nearly_full(struct memory_use *use, uint64_t data_bytes, uint64_t limit_bytes)

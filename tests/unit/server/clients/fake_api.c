@@ -120,7 +120,6 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
     if (take_prefix(&target, "/read") && !rq->confirmed) {
         out->outcome = API_READ;
         out->read = mem_zalloc(sizeof(*out->read));
-        out->read->is_pause = span_eq(target, SPAN("/write"));
     } else if (take_prefix(&target, "/size/")) {
         fake_letters(&out->reply.body, number(target));
     } else if (take_prefix(&target, "/node/")) { /* /node/LETTER/INDEX */
@@ -144,6 +143,10 @@ void api_handle(struct api *a, unsigned slot, const struct api_request *rq, stru
         out->reply = (struct api_reply){.status = 301, .type = API_TYPE_HTML};
         buf_lit(&out->reply.location, "/else");
     } else if (take_prefix(&target, "/write") && !rq->body_too_large) {
+        if (!memory_claim(rq->memory, (struct memory_need){POOL_WRITES, rq->body.len, 0})) {
+            out->reply = (struct api_reply){.status = 503, .lacks = LACKS_ITS_CLAIM};
+            return;
+        }
         out->outcome = API_PROPOSE;
         out->proposal = mem_zalloc(sizeof(*out->proposal));
         out->proposal->command = blob_copy(rq->body);
@@ -222,6 +225,12 @@ bool api_listing_more(struct api_listing *l, struct buf *b, size_t max)
     fake_letters(b, n);
     l->left -= n;
     return l->left > 0;
+}
+
+size_t api_listing_held_bytes(const struct api_listing *l)
+{
+    (void)l;
+    return 0;
 }
 
 bool api_listing_is_pinned(const struct api_listing *l)

@@ -1,8 +1,10 @@
 /* What clients keep in memory follows the member's budget. */
+#include "base/mem.h"
 #include "base/memory_budget.h"
 #include "client.h"
 #include "test.h"
 
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define GET(target) "GET " target " HTTP/1.1\r\nHost: x\r\n\r\n"
@@ -12,8 +14,8 @@ static struct answer a;
 
 static void setup(void)
 {
-    memory_budget_init(&budget, 1024 * MIB);
-    budget.spare_bytes = SHARE_BODIES * MIB;
+    memory_budget_init(&budget, MIB * MIB);
+    budget.spare_bytes = 6 * MIB; /* 2 MiB for reads, 1.5 for writes, and 1 for bodies */
     a = (struct answer){0};
     b.memory = &budget;
     bench_up();
@@ -36,16 +38,42 @@ static struct http_server_stats stats(void)
     return s;
 }
 
-static int begin_write(size_t bytes)
+#define PATIENT "User-Agent: test\r\n" /* without it, the client is taken for copse's own */
+
+static unsigned waiting(enum memory_pool pool)
+{
+    return atomic_load(&budget.clients.pools[pool].n_waiting);
+}
+
+static size_t held_bytes(enum memory_pool pool)
+{
+    return atomic_load(&budget.clients.pools[pool].held_bytes);
+}
+
+static void send_letters(int fd, size_t bytes)
 {
     struct buf text = {0};
-    int fd = client_open();
 
-    buf_printf(&text, "PUT /write HTTP/1.1\r\nHost: x\r\nContent-Length: %zu\r\n\r\n", bytes);
     fake_letters(&text, bytes);
     client_send_bytes(fd, text.ptr, text.len);
     buf_fini(&text);
+}
+
+static int begin_upload(const char *header, size_t announced_bytes, size_t bytes)
+{
+    char *head = mem_printf("PUT /write HTTP/1.1\r\nHost: x\r\n%sContent-Length: %zu\r\n\r\n",
+                            header, announced_bytes);
+    int fd = client_open();
+
+    client_send(fd, head);
+    mem_free(head);
+    send_letters(fd, bytes);
     return fd;
+}
+
+static int begin_write(size_t bytes)
+{
+    return begin_upload(PATIENT, bytes, bytes);
 }
 
 static int end_write(int fd)
@@ -55,30 +83,148 @@ static int end_write(int fd)
     return a.status;
 }
 
-TEST(a_write_counts_until_it_is_answered)
+/* Two writes take all memory for writes, and are not answered until the engine is released. */
+static void fill_writes(int fds[2])
 {
     fake_hold(b.engine, true);
+    for (unsigned i = 0; i < 2; i++) {
+        fds[i] = begin_write(MIB / 4 * 3);
+        UNTIL(fake_waiting(b.engine) == i + 1);
+    }
+}
 
-    int first = begin_write(MIB / 2);
-
-    UNTIL(fake_waiting(b.engine) == 1);
-    ck_assert_int_eq(end_write(begin_write(MIB / 2 + 1)), 503);
-
-    int second = begin_write(MIB / 2), small = begin_write(100);
-
-    UNTIL(fake_waiting(b.engine) == 3);
+static void end_writes(const int fds[2])
+{
     fake_hold(b.engine, false);
-    ck_assert_int_eq(end_write(first), 201);
-    ck_assert_int_eq(end_write(second), 201);
+    ck_assert_int_eq(end_write(fds[0]), 201);
+    ck_assert_int_eq(end_write(fds[1]), 201);
+}
+
+TEST(a_write_waits_for_memory_and_a_small_one_passes)
+{
+    int first[2];
+
+    fill_writes(first);
+
+    int large = begin_write(MIB / 2), small = begin_write(100);
+
+    UNTIL(waiting(POOL_WRITES) == 1 && fake_waiting(b.engine) == 3);
+    end_writes(first);
+    ck_assert_int_eq(end_write(large), 201);
+    ck_assert_uint_eq(a.body.len, MIB / 2);
     ck_assert_int_eq(end_write(small), 201);
-    UNTIL(stats().connections == 0);
-    ck_assert_int_eq(end_write(begin_write(2 * MIB)), 201); /* one always passes */
+    ck_assert_int_eq(end_write(begin_write(2 * MIB)), 201); /* larger than its pools */
+}
+
+TEST(a_body_waits_in_its_socket_and_arrives_whole)
+{
+    int first[2], later[2];
+    struct buf letters = {0};
+
+    fill_writes(first);
+    for (unsigned i = 0; i < 2; i++)
+        later[i] = begin_write(MIB / 2);
+    UNTIL(waiting(POOL_WRITES) == 2);
+
+    int last = begin_write(30000);
+
+    UNTIL(waiting(POOL_BODIES) == 1);
+    end_writes(first);
+    end_writes(later);
+    ck_assert_int_eq(end_write(last), 201);
+    fake_letters(&letters, 30000);
+    ck_assert(span_eq(buf_as_span(&a.body), buf_as_span(&letters)));
+    buf_fini(&letters);
+}
+
+TEST(an_impatient_client_gets_503_while_others_still_wait)
+{
+    int first[2];
+
+    fill_writes(first);
+
+    int patient = begin_write(20000), own = begin_upload("", 20000, 20000);
+    int go = begin_upload("User-Agent: Go-http-client/1.1\r\n", 20000, 20000);
+
+    ck_assert_int_eq(end_write(own), 503);
+    ck_assert_int_eq(end_write(go), 503);
+    end_writes(first);
+    ck_assert_int_eq(end_write(patient), 201);
+}
+
+TEST(a_write_that_has_waited_is_not_done_for_a_client_that_has_left)
+{
+    int first[2];
+
+    fill_writes(first);
+
+    int fd = begin_write(20000);
+
+    UNTIL(waiting(POOL_WRITES) == 1);
+    ck_assert_int_eq(shutdown(fd, SHUT_WR), 0);
+    end_writes(first);
+    ck_assert_int_eq(end_write(fd), 503);
+
+    fd = begin_write(20000); /* it does not wait, so it is served after a half-close */
+    ck_assert_int_eq(shutdown(fd, SHUT_WR), 0);
+    ck_assert_int_eq(end_write(fd), 201);
+}
+
+TEST(a_waiting_write_gets_503_when_the_server_stops)
+{
+    int first[2];
+
+    fill_writes(first);
+
+    int fd = begin_write(20000);
+
+    UNTIL(waiting(POOL_WRITES) == 1);
+    http_server_drain(b.server, 1);
+    ck_assert_int_eq(end_write(fd), 503);
+    end_writes(first);
+}
+
+TEST(a_body_that_pauses_holds_only_what_has_come)
+{
+    int slow = begin_upload(PATIENT, MIB / 4 * 3, 20000);
+
+    UNTIL(held_bytes(POOL_BODIES) > 0);
+    ck_assert_int_eq(end_write(begin_write(MIB / 2)), 201);
+    send_letters(slow, MIB / 4 * 3 - 20000);
+    ck_assert_int_eq(end_write(slow), 201);
+}
+
+TEST(a_stalled_upload_is_refused_when_another_needs_its_memory)
+{
+    int slow = begin_upload(PATIENT, MIB / 4 * 3, MIB / 4 * 3 - 1);
+
+    UNTIL(held_bytes(POOL_BODIES) > 0);
+    ck_assert_int_eq(end_write(begin_write(MIB / 2)), 201);
+    send_letters(slow, 1);
+    ck_assert_int_eq(end_write(slow), 503);
+}
+
+TEST(a_stalled_reader_is_cut_when_another_needs_its_memory)
+{
+    int slow = client_open(), fd = client_open();
+
+    client_send(slow, GET("/size/30000000"));
+    client_read_head(slow, &a);
+    ck_assert_int_eq(end_write(begin_write(MIB / 2)), 201);
+    ck_assert_uint_gt(held_bytes(POOL_READS), 0); /* the write has not needed it */
+    ask(fd, "GET", "GET /size/1000000 HTTP/1.1\r\nHost: x\r\n" PATIENT "\r\n", 200, &a);
+    while (client_read_chunk(slow, &a))
+        buf_clear(&a.body);
+    ck_assert(a.cut);
+    close(slow);
+    close(fd);
 }
 
 TEST(a_stalled_watcher_is_closed_and_an_idle_one_stays)
 {
     int stalled = client_open(), idle = client_open();
 
+    atomic_store(&budget.free_bytes, 0);
     client_send(stalled, GET("/watch/a?stream"));
     client_read_head(stalled, &a);
     client_send(idle, GET("/watch/b?stream"));

@@ -119,28 +119,6 @@ TEST(quorum_read_and_a_drain)
     answer_fini(&a);
 }
 
-TEST(a_paused_write_that_is_not_done_gets_503)
-{
-    static const char put[] = "PUT /read/write HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\nok";
-    struct answer a = {0};
-    int fd = client_open();
-
-    ask(fd, "PUT", put, 201, &a);
-    ck_assert(span_eq(buf_as_span(&a.body), SPAN("ok")));
-    fake_refuse(b.engine, 1);
-    ask(fd, "PUT", put, 503, &a);
-
-    fake_hold(b.engine, true);
-    client_send(fd, put);
-    UNTIL(fake_waiting(b.engine) == 1);
-    http_server_drain(b.server, 1);
-    fake_hold(b.engine, false);
-    client_read(fd, "PUT", &a);
-    ck_assert_int_eq(a.status, 503);
-    close(fd);
-    answer_fini(&a);
-}
-
 TEST(client_that_leaves_a_write)
 {
     struct http_server_stats st;
