@@ -187,6 +187,19 @@ bool calls_resume(struct call *c)
     return curl_easy_pause(c->easy, CURLPAUSE_CONT) == CURLE_OK;
 }
 
+bool calls_end_output(struct call *c, size_t body_bytes)
+{
+    long head_bytes = 0;
+    curl_off_t sent_bytes = 0;
+
+    if (curl_easy_getinfo(c->easy, CURLINFO_REQUEST_SIZE, &head_bytes) != CURLE_OK ||
+        curl_easy_getinfo(c->easy, CURLINFO_SIZE_UPLOAD_T, &sent_bytes) != CURLE_OK ||
+        c->watch.events != EPOLLIN || head_bytes == 0 || (size_t)sent_bytes < body_bytes)
+        return false;
+    (void)shutdown(c->watch.fd, SHUT_WR); /* it fails only if the connection has ended anyway */
+    return true;
+}
+
 bool call_was_not_sent(CURLcode rc)
 {
     switch (rc) {

@@ -74,6 +74,8 @@ static void call_endpoint(struct exchange *x)
 
     x->frozen_before_ns = x->endpoint->frozen_ns;
     x->called_s = x->conn.worker->now_s;
+    x->told_hangup = false;
+    p->owes_hangups |= x->hung_up_s != 0;
     call_init(&x->call, &p->conf.to_clients, x->endpoint->url, "", 0);
     request_head_forward(&x->head, buf_as_span(&x->body), &x->call);
     member_list_name_cluster(p->members, &x->call);
@@ -229,7 +231,26 @@ static void leave(struct exchange *x)
 void exchange_on_hangup(struct httpd_conn *c)
 {
     of(c)->hung_up_s = c->worker->now_s;
+    proxy_of(of(c))->owes_hangups |= !of(c)->head.is_read;
     pass_over_silent_member(of(c));
+}
+
+/* A member must not carry out a write that has waited for memory, if its client has left. */
+void exchanges_tell_hangups(struct httpd_worker *w)
+{
+    struct proxy *p = w->ctx;
+
+    if (!p->owes_hangups)
+        return;
+    p->owes_hangups = false;
+    LIST_FOREACH (at, &w->conns) {
+        struct exchange *x = CP_CONTAINER_OF(at, struct exchange, conn.place);
+
+        if (x->hung_up_s == 0 || x->head.is_read || x->told_hangup || !is_calling(x))
+            continue;
+        x->told_hangup = calls_end_output(&x->call, x->body.len);
+        p->owes_hangups |= !x->told_hangup;
+    }
 }
 
 /* A client that sends no more may still read, but has probably left. */

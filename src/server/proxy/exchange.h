@@ -23,6 +23,7 @@ struct exchange {
     uint64_t frozen_before_ns; /* of that endpoint, when the call began */
     uint64_t called_s;
     bool was_repeated; /* the call to that endpoint */
+    bool told_hangup;  /* in that call */
     struct call call;
     struct answer answer;
 };
@@ -36,5 +37,7 @@ enum httpd_next exchange_on_room(struct httpd_conn *c, struct httpd_bytes *piece
 void exchange_on_done(struct httpd_conn *c);
 void exchange_on_hangup(struct httpd_conn *c);
 void exchange_on_second(struct httpd_conn *c);
+/* In each pass, after the sockets of the calls were served. */
+void exchanges_tell_hangups(struct httpd_worker *w);
 /* The server stops: watches end, all else is answered. */
 void exchange_drain(struct httpd_conn *c);

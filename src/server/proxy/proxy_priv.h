@@ -23,6 +23,7 @@ struct proxy {
     struct probe probe;
     bool is_open;      /* requests wait for it */
     size_t bodies;     /* bytes of requests that are kept */
+    bool owes_hangups; /* the member of some exchange may not know yet that its client has left */
     uint64_t drain_ns; /* when what is still under way is cut off; 0: the proxy does not stop */
     uint64_t requests, failures;
 };

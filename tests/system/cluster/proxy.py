@@ -582,6 +582,17 @@ def test_a_ready_event_for_a_client_that_sends_no_more():
         assert b'"value":"ready"' in got, got
 
 
+def test_the_end_of_a_writer_reaches_the_member():
+    """So a member can drop a write that has waited for memory. A client that only sends no more still gets its response."""
+    def answers_after_the_end(connection, _):
+        if connection.recv(1) == b"":
+            connection.sendall(b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok")
+    with fronted(answers_after_the_end) as (p, fake):
+        for method, size in (b"DELETE", 0), (b"PUT", 0), (b"PUT", 10), (b"POST", 5000000):
+            got = raw(p, b"%s /v2/keys/a HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n\r\n%s" % (method, size, b"v" * size))
+            assert got.endswith(b"\r\n\r\nok") and fake.got[-1].endswith(b"\r\n\r\n" + b"v" * size), (method, size, got)
+
+
 def test_a_client_that_leaves():
     """Takes its watch at the member with it."""
     with Cluster(1) as g:
