@@ -30,6 +30,7 @@ static struct files_rights wanted_rights(const struct files *f, const struct con
         rights.group = f->found[0].rights.group; /* that of a volume, whatever the modes are */
     if (restored != NULL && restored->mode != 0 && (node != f->content || !f->top_stays)) {
         rights = *restored;
+        rights.label = is->label;
         is_new = false;
         /* Only root can give a file away. That must not keep the content from returning. */
         if (!files_rights_are_ours(rights.user))

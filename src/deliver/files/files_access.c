@@ -9,11 +9,12 @@
 
 #define ACL         "system.posix_acl_access"
 #define DEFAULT_ACL "system.posix_acl_default"
+#define LABEL       "security.selinux"
 #define ALL_READ    (S_IRUSR | S_IRGRP | S_IROTH)
 
 /* ---- the rights of a file ---- */
 
-static int read_acl(int fd, const char *kind, struct buf *out)
+static int read_attribute(int fd, const char *kind, struct buf *out)
 {
     ssize_t bytes = fgetxattr(fd, kind, NULL, 0);
 
@@ -36,12 +37,14 @@ int files_rights_read(int fd, struct files_rights *out)
     *out = (struct files_rights){
         .mode = status.st_mode & ALLPERMS, .user = status.st_uid, .group = status.st_gid};
 
-    int rc = read_acl(fd, ACL, &out->acl);
+    int rc = read_attribute(fd, ACL, &out->acl);
 
-    return rc == 0 && S_ISDIR(status.st_mode) ? read_acl(fd, DEFAULT_ACL, &out->default_acl) : rc;
+    if (rc == 0 && S_ISDIR(status.st_mode))
+        rc = read_attribute(fd, DEFAULT_ACL, &out->default_acl);
+    return rc == 0 ? read_attribute(fd, LABEL, &out->label) : rc;
 }
 
-static bool set_acl(int fd, const char *kind, const struct buf *is, const struct buf *wanted)
+static bool set_attribute(int fd, const char *kind, const struct buf *is, const struct buf *wanted)
 {
     if (span_eq(buf_as_span(is), buf_as_span(wanted)))
         return true;
@@ -53,6 +56,9 @@ static bool set_acl(int fd, const char *kind, const struct buf *is, const struct
 static int change_rights(int fd, const struct files_rights *is, const struct files_rights *wanted,
                          struct err *e)
 {
+    /* A container may not relabel, and NFS has one label for all files. That must stop no change. */
+    if (wanted->label.len > 0)
+        (void)set_attribute(fd, LABEL, &is->label, &wanted->label);
     if (files_rights_equal(is, wanted))
         return 0;
     if ((is->user != wanted->user || is->group != wanted->group) &&
@@ -60,8 +66,8 @@ static int change_rights(int fd, const struct files_rights *is, const struct fil
         return err_sys(e, errno, "cannot set the owner");
     /* The mode alone would give the rights of a lost ACL's mask to the group, and those of the
      * group to all that an inherited ACL names. */
-    if (!set_acl(fd, ACL, &is->acl, &wanted->acl) ||
-        !set_acl(fd, DEFAULT_ACL, &is->default_acl, &wanted->default_acl))
+    if (!set_attribute(fd, ACL, &is->acl, &wanted->acl) ||
+        !set_attribute(fd, DEFAULT_ACL, &is->default_acl, &wanted->default_acl))
         return err_sys(e, errno, "cannot keep the ACL");
     return fchmod(fd, wanted->mode) == 0 ? 0 : err_sys(e, errno, "cannot set the mode");
 }
@@ -92,6 +98,7 @@ void files_rights_fini(struct files_rights *rights)
 {
     buf_fini(&rights->acl);
     buf_fini(&rights->default_acl);
+    buf_fini(&rights->label);
 }
 
 /* ---- the options ---- */
@@ -150,8 +157,8 @@ struct files_rights files_access_apply(const struct files_access *access, const 
         rights.user = access->user;
     if (access->has_group)
         rights.group = access->group;
-    if (mode != 0)
-        rights.mode = mode;
+    if (mode != 0) /* as with chmod, a directory goes on giving its group to new files */
+        rights.mode = mode | (node->is_dir ? rights.mode & S_ISGID : 0);
     if (mode != 0 && is_new) /* an inherited ACL would let in more than the mode says */
         rights.acl = rights.default_acl = (struct buf){0};
     return rights;

@@ -13,6 +13,7 @@ struct files_rights {
     uid_t user;
     gid_t group;
     struct buf acl, default_acl; /* empty: none */
+    struct buf label;            /* of SELinux. It is passed on, but never compared */
 };
 
 /* Overrides what existing files have, and what new ones would get. */

@@ -15,6 +15,7 @@ from lib.member import environment
 from system.pull.machine import RELOAD, Machine, content
 
 ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
+LABEL = "security.selinux"
 
 
 def mode(path):
@@ -108,6 +109,40 @@ def test_inherited_acl_does_not_widen_a_mode():
         m.store({"b": "2", "d": {"c": "3"}})
         m.pull()
         assert os.getxattr(m.dest / "d", DEFAULT_ACL) == acl and ACL in os.listxattr(m.dest / "d/c") and ACL not in os.listxattr(m.dest / "b")
+
+
+def test_mode_keeps_the_group_of_a_directory():
+    group = 4242 if os.geteuid() == 0 else [os.getegid(), *os.getgroups()][-1]
+    for how in (), ("--in-place",):
+        with Machine() as m:
+            m.dest.mkdir()
+            os.chown(m.dest, -1, group)
+            m.dest.chmod(0o2775)
+            for name in "ab":
+                m.store({name: "1", "d": {name: "2"}})
+                m.pull("--mode", "640", *how)
+            assert [mode(m.dest / name) for name in ("", "d", "b")] == [0o2750, 0o2750, 0o640]
+            assert {path.stat().st_gid for path in m.dest.rglob("*")} == {group}
+
+
+def test_labels_are_kept():
+    """Without SELinux, a label is an attribute that root can set."""
+    label = b"system_u:object_r:httpd_config_t:s0\0"
+    for how in (), ("--in-place",):
+        with Machine() as m:
+            paths = m.dest, m.dest / "d", m.dest / "d/a"
+            options = *how, "--mode", "640", "--bake", "0", "--health", "! grep -q bad dest/d/a"
+            m.store({"d": {"a": "1"}})
+            m.pull(*options)
+            try:
+                for path in paths:
+                    os.setxattr(path, LABEL, label)
+            except OSError as e:
+                raise Skipped("cannot set a label: %s" % e) from e
+            for value, status in ("2", 0), ("bad", 6):
+                m.store({"d": {"a": value}})
+                m.pull(*options, status=status)
+                assert content(paths[-1]) == b"2" and [os.getxattr(path, LABEL) for path in paths] == [label] * 3
 
 
 def test_modes_by_pattern():

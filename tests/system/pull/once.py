@@ -92,7 +92,7 @@ def test_owner_and_mode():
         m.pull()
         assert modes() == [0o2710, 0o604, 0o644] and (m.dest / "d/a").stat().st_mtime == 1
         m.pull("--mode", "440", *RELOAD)
-        assert modes() == [0o550, 0o440, 0o440] and m.reloads() == 1
+        assert modes() == [0o2550, 0o440, 0o440] and m.reloads() == 1
         m.pull("--mode", "600")
         if os.geteuid() != 0:
             m.fails(1, "cannot set the owner", "--owner", "root")
