@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/buf.h"
-#include "deliver/checkout/exclude.h"
+#include "deliver/files/exclude.h"
 
 #include <jansson.h>
 

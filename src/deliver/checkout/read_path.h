@@ -1,8 +1,8 @@
 /* The source of a push in the file system: one file in its format, or a directory of files. */
 #pragma once
 
-#include "deliver/checkout/exclude.h"
 #include "deliver/document/document.h"
+#include "deliver/files/exclude.h"
 
 struct read_path {
     const char *path;   /* "-" is standard input */

@@ -56,7 +56,8 @@ static bool set_attribute(int fd, const char *kind, const struct buf *is, const 
 static int change_rights(int fd, const struct files_rights *is, const struct files_rights *wanted,
                          struct err *e)
 {
-    /* A container may not relabel, and NFS has one label for all files. That must stop no change. */
+    /* A container may not relabel, and NFS has one label for all files. That must stop no change.
+     */
     if (wanted->label.len > 0)
         (void)set_attribute(fd, LABEL, &is->label, &wanted->label);
     if (files_rights_equal(is, wanted))

@@ -4,7 +4,7 @@
 
 #include "client/common/fetch_tree.h"
 #include "client/tree/tree_input.h"
-#include "deliver/checkout/exclude.h"
+#include "deliver/files/exclude.h"
 
 #include <jansson.h>
 

@@ -1,4 +1,4 @@
-#include "deliver/checkout/exclude.h"
+#include "deliver/files/exclude.h"
 
 #include "deliver/files/files_access.h"
 

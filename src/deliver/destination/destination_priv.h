@@ -1,0 +1,9 @@
+/* What destination.c and destination_open.c share. */
+#pragma once
+
+#include "deliver/destination/destination.h"
+
+/* Sets `d->marks` from the open file. */
+int destination_read_marks(struct destination *d, struct err *e) CP_MUST_CHECK;
+/* Fails unless the directory is ours, and closes it to others. */
+int destination_keep_private(int dir, const char *path, struct err *e) CP_MUST_CHECK;
