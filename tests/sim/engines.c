@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define MOMENT_EVENTS 20000
@@ -116,32 +118,20 @@ static void run(void)
     client_end();
 }
 
-static void reset(void)
+/* Drops the references that the simulation holds, because they would hide the members' leaks. */
+static void release(void)
 {
     struct item it;
+    for (unsigned i = 1; i <= MEMBERS; i++)
+        member_forget(i);
     while (sim_pop(&it))
         parcel_free(it.parcel);
-    truth_reset();
-    time_reset();
-    client_reset();
-    for (unsigned i = 0; i <= MEMBERS; i++)
-        sim->member[i].exists = sim->member[i].up = sim->member[i].removed =
-            sim->member[i].unproven = false;
-    memset(sim->stream, 0, sizeof(sim->stream));
-    memset(sim->client, 0, sizeof(sim->client));
     for (size_t i = 0; i < CP_COUNT(sim->watch); i++)
         subscription_release(&sim->watch[i].w.subscription);
-    memset(sim->watch, 0, sizeof(sim->watch));
-    memset(sim->key_modified, 0, sizeof(sim->key_modified));
-    memset(sim->term_leader, 0, sizeof(sim->term_leader));
-    sim->now = sim->floor = sim->jumped_at = 0;
-    sim->n_ops = 0;
-    sim->healed = sim->settling = sim->reshaping = false;
-    sim->inside = NULL;
-    sim->why[0] = '\0';
-    copies_reset();
-    streams_reset();
-    planted_reset();
+    truth_release();
+    copies_release();
+    streams_release();
+    planted_release();
 }
 
 static void say_how_to_repeat(void)
@@ -180,16 +170,39 @@ static bool run_seed(uint64_t seed)
         run();
     else
         printf("seed %lu at %.4f s: %s\n", seed, (double)sim->now / (double)SECOND, sim->why);
-    sim->total.runs++;
     sim->total.virtual_ns += sim->now;
-    if (!whole) {
+    if (whole)
+        release();
+    fflush(stdout);
+    if (!whole)
         say_how_to_repeat();
-        fflush(stdout);
-    }
-    for (unsigned i = 1; i <= MEMBERS && whole; i++)
-        member_forget(i);
-    reset();
     return whole;
+}
+
+/* Each seed gets a process of its own, so that no variable of the simulation or of the program
+ * carries anything over to the next seed. Only the totals come back. */
+static bool run_seed_in_child(uint64_t seed)
+{
+    int status;
+    struct totals *total =
+        mmap(NULL, sizeof(*total), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    CP_ASSERT(total != MAP_FAILED);
+    *total = sim->total;
+    pid_t child = fork();
+    if (child == 0) {
+        bool whole = run_seed(seed);
+        *total = sim->total;
+        exit(!whole); /* not _exit: the search for leaks and the coverage run at exit */
+    }
+    if (child < 0 || waitpid(child, &status, 0) != child) {
+        perror("sim_engines: run a seed in a process of its own");
+        exit(2);
+    }
+    sim->total = *total;
+    munmap(total, sizeof(*total));
+    if (WIFSIGNALED(status))
+        fprintf(stderr, "seed %lu: %s\n", seed, strsignal(WTERMSIG(status)));
+    return status == 0;
 }
 
 static void say_totals(uint64_t failed)
@@ -255,9 +268,10 @@ int main(int argc, char **argv)
     signal(SIGABRT, on_abort);
     signal(SIGSEGV, on_abort);
     signal(SIGALRM, on_abort);
-    reset();
+    bool is_single = range[1] == range[0] + 1; /* it runs here, where a debugger follows it */
     for (uint64_t seed = range[0]; seed < range[1]; seed++) {
-        bool whole = run_seed(seed);
+        bool whole = is_single ? run_seed(seed) : run_seed_in_child(seed);
+        sim->total.runs++;
         failed += !whole;
         if (!whole && sim->opt.planted != PLANT_NOTHING)
             break;

@@ -1,6 +1,6 @@
 /* engines: clusters of whole members, each a real engine with its store, log, snapshots, hub and
- * consensus, on a clock, a disk and a wire of the simulation. One process, one thread, everything
- * from one seed: a run repeats exactly.
+ * consensus, on a clock, a disk and a wire of the simulation. Each seed has a process of its own,
+ * with one thread, and decides everything in it: a run repeats exactly.
  *   engines          options, one run, the words for a failure
  *   engines_world    time, randomness, the queue of what is going to happen
  *   engines_member   starting, stepping and crashing a member; its clock and its disk
@@ -331,7 +331,7 @@ void members_applied(const struct command *c);
 bool members_let_in(struct sim_member *to, struct sim_member *from);
 
 /* engines_copies.c */
-void copies_reset(void);
+void copies_release(void);
 void copies_replace_files(struct faultio *from, struct faultio *to);
 void copies_strike(void);
 /* One was started from an older copy, and has not ended yet: nothing else strikes. */
@@ -353,7 +353,7 @@ uint32_t wire_level(const struct sim_member *m);
 void wire_post(struct frame *f);
 
 /* engines_truth.c */
-void truth_reset(void);
+void truth_release(void);
 void truth_stored(struct sim_member *m, uint64_t index, const struct log_entry *e);
 void truth_booted(struct sim_member *m, const struct consensus_boot *boot);
 void truth_role(struct sim_member *m, bool leads, uint64_t term);
@@ -375,7 +375,6 @@ void time_expired(unsigned key, uint64_t index, uint64_t term);
 /* When an entry was stamped, in world time; 0: not known. */
 uint64_t time_stamped(uint64_t index, uint64_t term);
 void time_late(void);
-void time_reset(void);
 /* All machines are off, and 8 h pass. */
 void time_night(void);
 /* M takes P. */
@@ -386,7 +385,6 @@ void client_turn(unsigned n);
 /* A key changed; OP UINT32_MAX: its value did not. */
 void client_changed(unsigned key, uint64_t index, unsigned op);
 void client_settle(void);
-void client_reset(void);
 void client_probe(void);
 void client_end(void);
 void client_key_path(unsigned key, char path[32]);
@@ -400,7 +398,7 @@ void leases_event(const struct event *e, const struct command *c, uint64_t at);
 /* engines_streams.c */
 void stream_turn(unsigned n);
 void streams_member_gone(unsigned member);
-void streams_reset(void);
+void streams_release(void);
 
 /* engines_watch.c */
 void watch_begin(unsigned n);
@@ -442,7 +440,7 @@ enum planted {
     PLANTS,
 };
 extern const char *const planted_names[PLANTS];
-void planted_reset(void);
+void planted_release(void);
 /* The wire's part. True: F was dealt with. */
 bool planted_wire(struct sim_member *m, struct sim_member *to, struct frame *f);
 void planted_arrived(struct frame *f, struct frame *(*copy)(const struct frame *));

@@ -41,12 +41,6 @@ void client_changed(unsigned key, uint64_t index, unsigned op)
     held[key].v[held[key].n++] = (struct change){index, op};
 }
 
-void client_reset(void)
-{
-    for (unsigned i = 0; i < KEYS; i++)
-        held[i].n = 0;
-}
-
 static struct change held_at(unsigned key, uint64_t index)
 {
     size_t lo = 0, hi = held[key].n;

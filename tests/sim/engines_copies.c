@@ -16,12 +16,11 @@ static struct {
     uint64_t term, since;
 } copy;
 
-void copies_reset(void)
+void copies_release(void)
 {
     if (copy.files != NULL)
         faultio_free(copy.files);
     copy.files = NULL;
-    copy.of = copy.started = 0;
 }
 
 void copies_replace_files(struct faultio *from, struct faultio *to)

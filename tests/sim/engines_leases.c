@@ -266,9 +266,6 @@ void leases_turn(unsigned n)
 
 void leases_begin(void)
 {
-    memset(holder, 0, sizeof holder);
-    memset(taken, 0, sizeof taken);
-    memset(lock, 0, sizeof lock);
     for (unsigned i = 0; i < HOLDERS; i++) {
         holder[i].member = 1;
         next_turn(&holder[i], 3000);

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <math.h>
 #include <stdio.h>
+#include <time.h>
 
 #define FULL_REFUSALS 40 /* then there is room again: a start may wait for it in a loop */
 
@@ -126,9 +127,6 @@ void member_create(unsigned n)
     m->n = n;
     m->exists = true;
     m->founder = n <= sim->founders;
-    m->life = m->stored_last = m->base = m->founding_id = 0;
-    m->up = m->slow = m->leaving = m->removed = m->told = m->is_copy = m->is_forced = false;
-    m->full_until = m->frozen_until = m->stall = 0;
     m->id = 0x1000 + n;
     m->clock = (struct clock){mono_ns, wall_ns, boot_ns, boot_id, is_synced, m};
     m->files = faultio_new(sim_random());
@@ -139,7 +137,6 @@ void member_create(unsigned n)
     m->wire = wire_of(m);
     if (!sim->weather.honest_clocks)
         m->time.wall_off = (int64_t)sim_below(7200 * SECOND) - (int64_t)(3600 * SECOND);
-    m->time.boot_id = m->time.boot_at = 0;
     new_clock(m);
     m->step_at = m->log_at = m->job_at = NEVER;
 }
@@ -496,6 +493,17 @@ uint64_t __wrap_rand_u64(void);
 uint64_t __wrap_rand_u64(void)
 {
     return sim_random();
+}
+
+/* The write-ahead log measures its disk by the real clock. That one stands still here, so that a
+ * busy machine does not make a member sick. */
+int __wrap_clock_gettime(clockid_t id, struct timespec *t);
+
+int __wrap_clock_gettime(clockid_t id, struct timespec *t)
+{
+    (void)id;
+    *t = (struct timespec){.tv_sec = WALL_NS / NS_PER_S};
+    return 0;
 }
 
 /* ---- finding one ---- */

@@ -168,8 +168,6 @@ static void judge(const struct mistake *mistake)
 void mistakes_run(void)
 {
     const struct mistake *mistake = &mistakes[sim->seed % CP_COUNT(mistakes)];
-    memset(acknowledged, 0, sizeof(acknowledged));
-    n_writes = 0;
     chaos_weather();
     sim->healed = true;
     sim->weather.job_ms = 50;

@@ -36,7 +36,7 @@ static struct {
     uint64_t match[MEMBERS + 1], term;
 } counted[MEMBERS + 1];
 
-void planted_reset(void)
+void planted_release(void)
 {
     for (unsigned i = 0; i <= MEMBERS; i++) {
         frame_free(last_forward[i]);
@@ -68,7 +68,9 @@ static bool confirm_at_once(struct sim_member *m, struct sim_member *to, struct 
 static bool cut_off_own_term(const struct sim_member *m, struct frame *f)
 {
     struct peer_message *p = f->message;
-    if (p->type != PEER_APPEND || p->append.n == 0 || sim->now > m->lead_since + SECOND)
+    /* A leader sends its first entries before it announces its role, which sets lead_since. */
+    bool is_new = !m->leads || sim->now <= m->lead_since + SECOND;
+    if (p->type != PEER_APPEND || p->append.n == 0 || !is_new)
         return false;
     while (p->append.n > 0 && p->append.entries[p->append.n - 1].term == p->term)
         blob_unref(p->append.entries[--p->append.n].payload);

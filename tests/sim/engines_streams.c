@@ -261,7 +261,7 @@ void streams_member_gone(unsigned member)
             drop(&copies[i]);
 }
 
-void streams_reset(void)
+void streams_release(void)
 {
     for (unsigned i = 0; i < STREAMS; i++)
         drop(&copies[i]);

@@ -3,7 +3,6 @@
 #include "engines.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #define SLEW_MAX 1.0005 /* of the cluster's time towards a wall clock */
 #define HONEST   (30 * MS)
@@ -17,19 +16,9 @@ enum { TERMS = 4 };
 static struct {
     uint64_t term, at;
 } submitted[INDEX_MAX][TERMS];
-static uint64_t submitted_last;
 static struct {
     uint64_t set_at, ttl; /* 0: it has none */
 } key[KEYS];
-
-void time_reset(void)
-{
-    for (unsigned i = 0; i < KEYS; i++)
-        key[i].ttl = 0;
-    memset(submitted, 0, (submitted_last + 1) * sizeof(submitted[0]));
-    submitted_last = 0;
-    sim->jumped_at = sim->nights_ns = 0;
-}
 
 void time_night(void)
 {
@@ -103,8 +92,6 @@ void time_submitted(struct sim_member *m, uint64_t first, unsigned n)
         uint64_t term = consensus_term(m->engine->env.consensus);
         submitted[i][term % TERMS].term = term;
         submitted[i][term % TERMS].at = sim->now;
-        if (submitted_last < i)
-            submitted_last = i;
     }
 }
 

@@ -19,7 +19,7 @@ static struct {
         uint64_t index, term, value, prev_term;
         unsigned without_room; /* the member whose disk was full just then; 0: none */
     } slot[SEEN_SLOTS];
-    uint32_t used[SEEN_SLOTS], n; /* so that a reset costs what the run did */
+    uint32_t n;
 } seen;
 
 /* Of the entry that is being applied. */
@@ -31,18 +31,12 @@ static struct {
     uint64_t modified; /* of its key, before */
 } now;
 
-void truth_reset(void)
+void truth_release(void)
 {
-    while (seen.n > 0)
-        seen.slot[seen.used[--seen.n]] = (struct seen){0};
-    for (uint64_t i = 0; i <= sim->committed; i++)
-        sim->truth[i] = (struct truth){0};
-    sim->committed = 0;
     for (uint64_t i = 0; i <= sim->told_last; i++) {
         event_unref(sim->told[i].event);
-        sim->told[i] = (struct told){NULL, KEYS};
+        sim->told[i].event = NULL;
     }
-    sim->told_last = 0;
 }
 
 unsigned truth_key(struct span path)
@@ -100,7 +94,7 @@ void truth_stored(struct sim_member *m, uint64_t index, const struct log_entry *
     if (seen.n >= SEEN_SLOTS / 2)
         sim_fail("more entries than the table holds");
     seen.slot[h] = s;
-    seen.used[seen.n++] = h;
+    seen.n++;
 }
 
 /* A member alone serves reads before its disk has room for the first entry of its term. That one
