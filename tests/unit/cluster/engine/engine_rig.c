@@ -65,6 +65,8 @@ void fx_start_on(const struct clock *clock)
                                .snapshot_count = fx.snapshot_count,
                                .forget_entries = fx.forget_entries,
                                .history_events = 1000,
+                               .memory = fx.memory,
+                               .version = "test",
                                .clock = clock,
                                .segment_bytes = fx.segment_bytes,
                                .wire = fx.wire,

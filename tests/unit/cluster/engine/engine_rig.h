@@ -24,6 +24,7 @@ struct fixture {
     uint64_t snapshot_count, segment_bytes;
     unsigned forget_entries;
     const struct diskio *io;
+    struct memory_budget *memory; /* NULL: no limit */
     const struct wire *wire; /* not NULL: the engine takes its turns by engine_step */
     struct rig_watch watch;
 };
