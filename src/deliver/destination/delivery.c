@@ -15,7 +15,7 @@
 
 /* ---- warnings ---- */
 
-enum warning { WARN_BRACES, WARN_ONE_FILE, WARN_PATTERN, WARN_IN_PLACE };
+enum warning { WARN_BRACES, WARN_ONE_FILE, WARN_EXCLUDE, WARN_PATTERN, WARN_IN_PLACE, WARN_STATE };
 
 static void warn_once(struct delivery *d, enum warning which, const char *text)
 {
@@ -37,7 +37,7 @@ static bool matches_a_file(const struct files_rule *rule, const struct files *fi
     return false;
 }
 
-static void warn_of_idle_options(struct delivery *d, const struct files *files)
+static void warn_of_options(struct delivery *d, const struct files *files)
 {
     const struct delivery_settings *s = d->settings;
     struct buf patterns = {0};
@@ -49,6 +49,13 @@ static void warn_of_idle_options(struct delivery *d, const struct files *files)
         warn_once(d, WARN_ONE_FILE,
                   "--in-place does nothing for a single file, and a mount of the file keeps the "
                   "old content; mount its directory instead");
+    if (s->exclude.count > 0 && !files->content->is_dir && (s->warns || files->differ))
+        warn_once(d, WARN_EXCLUDE, "--exclude does nothing for a single file");
+    if ((s->warns || files->differ) && destination_can_lose_state(&d->destination))
+        warn_once(
+            d, WARN_STATE,
+            "is a mount point, and its state is outside. A new container would lose the state "
+            "and refuse these files, so give the destination as --state-dir too");
     if (!s->warns)
         return;
     if (s->reload != NULL && strstr(s->reload, "{}") != NULL)
@@ -72,14 +79,34 @@ int delivery_open(struct delivery *d, struct err *e)
     if (destination_is_open(&d->destination))
         return 0;
     destination_close(&d->destination);
-    return destination_open(&d->destination, d->settings->dest, e);
+    return destination_open(&d->destination, d->settings->dest, d->settings->state_dir,
+                            d->settings->exclude, e);
+}
+
+int delivery_refuse_spared(const struct delivery *d, const struct content *content, struct err *e)
+{
+    const struct destination *destination = &d->destination;
+
+    for (const struct content *node = content; node < content + content->count; node++) {
+        struct span path =
+            content->is_dir ? content_path(content, node) : buf_as_span(&destination->name);
+
+        if (!spared_by_options(&destination->spared, path))
+            continue;
+        if (destination->spared.state != NULL && span_eq(path, span_of(destination->spared.state)))
+            return content_refuse(node->key, "has the name of pull's state; remove the key", e);
+        return content_refuse(node->key, "matches --exclude; remove the key or the pattern", e);
+    }
+    return 0;
 }
 
 static uint32_t survey(const struct delivery *d, enum files_survey what)
 {
-    const char *name = what == FILES_SURVEY_NAMES ? "." : d->destination.name.ptr;
+    const struct destination *at = &d->destination;
 
-    return files_survey_sum(d->destination.parent, name, what, &d->settings->access);
+    if (what == FILES_SURVEY_NAMES)
+        return files_survey_sum(at->parent, ".", what, &d->settings->access, NULL);
+    return files_survey_sum(at->parent, at->name.ptr, what, &d->settings->access, &at->spared);
 }
 
 /* Reads the disk and not the content, since a check or a reload may have changed the files. */
@@ -94,6 +121,10 @@ static void note_delivered(struct delivery *d)
 
 bool delivery_is_missing(const struct delivery *d)
 {
+    const struct destination *at = &d->destination;
+
+    if (at->spared.state != NULL)
+        return spared_share_of(&at->spared, at->parent, at->name.ptr, "") == SPARED_ALL;
     return survey(d, FILES_SURVEY_STATUS) == 0;
 }
 
@@ -111,7 +142,7 @@ enum delivery_state delivery_inspect(struct delivery *d)
     if (status == 0)
         return DELIVERY_MISSING;
     if (survey(d, FILES_SURVEY_BYTES) != d->delivered.bytes)
-        return DELIVERY_EDITED;
+        return delivery_is_missing(d) ? DELIVERY_MISSING : DELIVERY_EDITED;
     d->delivered.status = status;
     return DELIVERY_INTACT;
 }
@@ -124,7 +155,8 @@ bool delivery_must_reload(const struct delivery *d)
 int delivery_would_change(struct delivery *d, const struct content *content, bool *changes,
                           struct err *e)
 {
-    struct files files = {.content = content, .access = &d->settings->access};
+    struct files files = {
+        .content = content, .access = &d->settings->access, .spared = &d->destination.spared};
     int rc = delivery_open(d, e);
 
     if (rc == 0)
@@ -226,11 +258,12 @@ static enum delivery_step replace(struct delivery *d, struct files *files, struc
 {
     struct destination *destination = &d->destination;
     bool is_unchecked = d->settings->checks_in_place;
+    bool wants_in_place = d->settings->in_place || destination_is_shared(destination);
 
-    destination->is_in_place = d->settings->in_place;
+    destination->is_in_place = wants_in_place;
     if (destination_replace(destination, files, is_unchecked, e) != 0)
         return DELIVERY_WRITE;
-    if (destination->is_in_place && !d->settings->in_place)
+    if (destination->is_in_place && !wants_in_place)
         warn_once(d, WARN_IN_PLACE,
                   "the directory cannot be exchanged here, so its files are replaced one by one, "
                   "as with --in-place");
@@ -247,11 +280,11 @@ static enum delivery_step change_files(struct delivery *d, struct files *files, 
     struct destination *destination = &d->destination;
     enum delivery_step failed = DELIVERY_NONE;
 
-    warn_of_idle_options(d, files);
+    warn_of_options(d, files);
     if ((files->differ || delivery_must_reload(d)) && lock_directory(d, e) != DELIVERY_NONE)
         return DELIVERY_LOCK;
     if (files->differ && files->content == NULL)
-        failed = destination_remove(destination, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
+        failed = destination_remove(destination, files, e) == 0 ? DELIVERY_NONE : DELIVERY_WRITE;
     else if (files->differ && (failed = stage(d, files, e)) == DELIVERY_NONE)
         failed = replace(d, files, e);
     if (failed != DELIVERY_NONE)
@@ -276,7 +309,10 @@ static enum delivery_step check_files(struct delivery *d, struct files *files, s
 static enum delivery_step put(struct delivery *d, const struct content *content,
                               const struct files_rights *rights, bool only_checks, struct err *e)
 {
-    struct files files = {.content = content, .access = &d->settings->access, .restored = rights};
+    struct files files = {.content = content,
+                          .access = &d->settings->access,
+                          .spared = &d->destination.spared,
+                          .restored = rights};
     const char *dest = d->settings->dest;
     enum delivery_step failed = DELIVERY_WRITE;
     sigset_t fatal, before;

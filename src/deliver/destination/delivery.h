@@ -54,6 +54,9 @@ struct delivery {
 /* Does nothing if the destination is open, and its path still leads there. */
 int delivery_open(struct delivery *d, struct err *e) CP_MUST_CHECK;
 
+/* Fails if the options spare one of the files of `content`. The destination must be open. */
+int delivery_refuse_spared(const struct delivery *d, const struct content *content,
+                           struct err *e) CP_MUST_CHECK;
 /* Opens the destination if necessary. NULL as content removes it, without a check. `rights` is
  * `restored` of files.h. It succeeds once the content is in place. Then delivery_reload must
  * follow, with the same `e`. */
@@ -71,7 +74,8 @@ void delivery_forget_refusal(struct delivery *d);
 /* Whether a delivery would replace the files or reload. It changes none of them. */
 int delivery_would_change(struct delivery *d, const struct content *content, bool *changes,
                           struct err *e) CP_MUST_CHECK;
-/* Whether there is nothing in place. The destination must be open. */
+/* Whether there is nothing in place, or only a directory around the state. The destination must be
+ * open. */
 bool delivery_is_missing(const struct delivery *d);
 /* Compares with the last content that this process has put or found in place; intact if there was
  * none. The files are also missing if their path leads elsewhere now. Reads no file unless the

@@ -66,12 +66,14 @@ static int read_mode(const char *text, struct files_access *out, struct err *e)
 int delivery_settings_read(const struct opts *o, const char *dest, bool has_secrets,
                            struct delivery_settings *out, struct err *e)
 {
-    const struct opt_value *modes = opts_get(o, "mode");
+    const struct opt_value *modes = opts_get(o, "mode"), *patterns = opts_get(o, "exclude");
 
     *out = (struct delivery_settings){
         .dest = dest,
         .check = opts_get(o, "check")->text,
         .reload = opts_get(o, "reload")->text,
+        .state_dir = opts_get(o, "state-dir")->text,
+        .exclude = {patterns->items, patterns->items_count},
         .command_timeout_ms = opts_ms(o, "command-timeout"),
         .access.mode = has_secrets ? SECRET_MODE : 0,
         .in_place = opts_flag(o, "in-place"),
@@ -85,5 +87,5 @@ int delivery_settings_read(const struct opts *o, const char *dest, bool has_secr
 
     for (size_t i = 0; rc == 0 && i < modes->items_count; i++)
         rc = read_mode(modes->items[i], &out->access, e);
-    return rc;
+    return rc == 0 ? exclude_check(&out->exclude, e) : rc;
 }

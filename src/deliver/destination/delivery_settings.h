@@ -2,6 +2,7 @@
 #pragma once
 
 #include "client/common/opts.h"
+#include "deliver/files/exclude.h"
 #include "deliver/files/files_access.h"
 
 /* clang-format off */
@@ -12,12 +13,17 @@
     {"owner", NULL, OPT_TEXT, "user:group", "owner and group of the files", NULL},                 \
     {"mode", NULL, OPT_LIST, "[pattern=]mode",                                                     \
      "mode of the files, or of those that match: 755 for scripts, 600 for secrets", NULL},                         \
-    {"in-place", NULL, OPT_BOOL, NULL, "keep the directory, and replace its files one by one", NULL}
+    {"in-place", NULL, OPT_BOOL, NULL, "keep the directory, and replace its files one by one", NULL}, \
+    {"exclude", NULL, OPT_LIST, "pattern",                                                         \
+     "leave files that match alone, such as '*.ocsp'; implies --in-place", NULL},                  \
+    {"state-dir", NULL, OPT_TEXT, "dir",                                                           \
+     "keep the state here instead of beside <dest>; may be <dest> itself", NULL}
 /* clang-format on */
 
 struct delivery_settings {
     const char *dest;
-    const char *check, *reload; /* or NULL */
+    const char *check, *reload, *state_dir; /* or NULL */
+    struct exclude exclude;
     int64_t command_timeout_ms;
     struct files_access access;
     bool in_place;

@@ -1,6 +1,7 @@
 /* The path that pull keeps up to date: see destination.h. */
 #include "deliver/destination/destination.h"
 
+#include "base/mem.h"
 #include "base/num.h"
 #include "deliver/destination/destination_priv.h"
 #include "deliver/destination/mirror.h"
@@ -46,7 +47,7 @@ static void print_marks(struct destination_marks marks, char line[MARKS_BYTES + 
              marks.old_inode, (char)marks.undo, marks.reload_due);
 }
 
-static int write_marks(struct destination *d, struct destination_marks marks, struct err *e)
+int destination_write_marks(struct destination *d, struct destination_marks marks, struct err *e)
 {
     char line[MARKS_BYTES + 1];
 
@@ -63,7 +64,7 @@ static int mark(struct destination *d, struct destination_marks marks, struct er
     bool is_same = marks.index == d->marks.index && marks.reload_due == d->marks.reload_due &&
                    marks.undo == d->marks.undo && marks.old_inode == d->marks.old_inode;
 
-    return is_same ? 0 : write_marks(d, marks, e);
+    return is_same ? 0 : destination_write_marks(d, marks, e);
 }
 
 int destination_mark_index(struct destination *d, uint64_t index, struct err *e)
@@ -144,9 +145,73 @@ int destination_read_marks(struct destination *d, struct err *e)
     if (rc != 0)
         return rc;
     if (bytes == MARKS_BYTES && parse_first_marks(line, &now, &marks))
-        return write_marks(d, marks, e);
+        return destination_write_marks(d, marks, e);
     return err_set(e, ERR_MALFORMED, "%s is damaged; remove it, and reload the service",
                    d->marks_path.ptr);
+}
+
+/* ---- the files of others ---- */
+
+int destination_read_names(struct destination *d, struct err *e)
+{
+    json_decref(d->spared.written);
+    return written_names_read(destination_state(d), &d->spared.written, e);
+}
+
+static int store_names(struct destination *d, const struct content *content, struct span old_paths,
+                       struct err *e)
+{
+    int rc = written_names_store(destination_state(d), content, old_paths, e);
+
+    return rc == 0 ? destination_read_names(d, e) : rc;
+}
+
+bool destination_can_lose_state(const struct destination *d)
+{
+    struct statx top;
+
+    return d->spared.state == NULL && file_tree_status(d->parent, d->name.ptr, &top) == 0 &&
+           S_ISDIR(top.stx_mode) && file_tree_is_mount(&top);
+}
+
+static int refuse_strangers(const struct destination *d, const struct files *files, struct err *e)
+{
+    int rc = written_names_check(d->spared.written, buf_as_span(&files->paths), e);
+
+    if (rc == 0)
+        return 0;
+
+    char *inner_state = mem_printf("%s%s", d->path.ptr, strrchr(d->work_path.ptr, '/'));
+
+    if (d->spared.state == NULL && access(inner_state, F_OK) == 0)
+        err_add(e, ". The destination holds a state, so it may need to be the --state-dir");
+    else if (destination_can_lose_state(d))
+        err_add(e, ". If an earlier container wrote it, empty the volume once, and keep the state "
+                   "in it with --state-dir");
+    mem_free(inner_state);
+    return rc;
+}
+
+/* Appends our directories that are still there although `content` lacks them. Spared files have
+ * kept them, and once those are gone, the directories must not count as strangers. */
+static void find_kept_directories(const struct destination *d, const struct content *content,
+                                  struct buf *paths)
+{
+    struct buf whole = {0};
+    struct statx status;
+    const char *path;
+    json_t *unused;
+
+    json_object_foreach(d->spared.written, path, unused)
+    {
+        if (content != NULL && content_find(content, span_of(path)) != NULL)
+            continue;
+        buf_clear(&whole);
+        buf_printf(&whole, "%s/%s", d->name.ptr, path);
+        if (file_tree_status(d->parent, buf_cstr(&whole), &status) == 0 && S_ISDIR(status.stx_mode))
+            buf_add(paths, path, strlen(path) + 1);
+    }
+    buf_fini(&whole);
 }
 
 /* ---- a change ---- */
@@ -158,15 +223,17 @@ int destination_compare(struct destination *d, struct files *files, struct err *
     if (rc == 0)
         rc = destination_finish(d, e); /* the last attempt may have failed */
     if (rc == 0)
+        rc = destination_read_names(d, e);
+    if (rc == 0)
         rc = files_compare(files, d->parent, d->name.ptr, e);
-    return rc == 0 ? written_names_check(destination_state(d), buf_as_span(&files->paths), e) : rc;
+    return rc == 0 ? refuse_strangers(d, files, e) : rc;
 }
 
 static int keep_old(const struct destination *d, struct err *e)
 {
     const struct mirror_end in_place = {d->parent, d->name.ptr}, old = {d->work, OLD};
 
-    return mirror_run(destination_state(d), in_place, old, e) == 0
+    return mirror_run(d->work, &d->spared, in_place, old, e) == 0
                ? 0
                : err_wrap(e, "keep the old content in %s", d->work_path.ptr);
 }
@@ -178,7 +245,7 @@ static int replace_in_place(struct destination *d, struct err *e)
 
     if (rc == 0)
         rc = mark_undo(d, DESTINATION_MIRROR, 0, e);
-    return rc == 0 ? mirror_run(destination_state(d), staged, in_place, e) : rc;
+    return rc == 0 ? mirror_run(d->work, &d->spared, staged, in_place, e) : rc;
 }
 
 static int prepare_one_step(struct destination *d, const struct statx *old, bool unchecked,
@@ -234,26 +301,27 @@ int destination_replace(struct destination *d, struct files *files, bool uncheck
     struct places now;
 
     if (rc == 0)
-        rc = written_names_check(destination_state(d), buf_as_span(&files->paths), e);
+        rc = refuse_strangers(d, files, e);
     if (rc == 0)
-        rc = written_names_store(destination_state(d), files->content, buf_as_span(&files->paths),
-                                 e);
+        rc = store_names(d, files->content, buf_as_span(&files->paths), e);
     if (rc == 0)
         rc = look(d, &now, e);
     if (rc != 0)
         return rc;
-    d->is_in_place = d->is_in_place || files->top_stays;
+    d->is_in_place = d->is_in_place || files->top_stays || files->has_spared;
     if (d->is_in_place && S_ISDIR(now.in_place.stx_mode))
         return replace_in_place(d, e);
     return replace_in_one_step(d, &now.in_place, unchecked, e);
 }
 
-int destination_remove(struct destination *d, struct err *e)
+int destination_remove(struct destination *d, const struct files *files, struct err *e)
 {
     int rc = destination_mark_reload(d, true, e);
 
     if (rc != 0)
         return rc;
+    if (destination_is_shared(d) || files->has_spared)
+        return mirror_remove(&d->spared, (struct mirror_end){d->parent, d->name.ptr}, e);
     if (renameat(d->parent, d->name.ptr, d->stage, d->name.ptr) != 0 || fsync(d->parent) != 0)
         return err_sys(e, errno, "cannot be removed");
     return 0;
@@ -265,9 +333,14 @@ int destination_accept(struct destination *d, const struct files *files, struct 
                                             .reload_due = d->marks.reload_due ||
                                                           d->marks.undo != DESTINATION_NO_UNDO,
                                             .undo = DESTINATION_NO_UNDO};
+    struct buf kept = {0};
     int rc = mark(d, marks, e);
 
-    return rc != 0 ? rc : written_names_store(destination_state(d), files->content, SPAN(""), e);
+    find_kept_directories(d, files->content, &kept);
+    if (rc == 0)
+        rc = store_names(d, files->content, buf_as_span(&kept), e);
+    buf_fini(&kept);
+    return rc;
 }
 
 /* Returns false with errno set. */
@@ -285,7 +358,7 @@ static bool undo_one_step(const struct destination *d, const struct places *now)
     return true;
 }
 
-static int undo(const struct destination *d, struct err *e)
+static int undo(struct destination *d, struct err *e)
 {
     const struct mirror_end old = {d->work, OLD}, in_place = {d->parent, d->name.ptr};
     struct places now;
@@ -294,7 +367,11 @@ static int undo(const struct destination *d, struct err *e)
     if (rc != 0)
         return rc;
     if (d->marks.undo == DESTINATION_MIRROR && now.old.stx_mode != 0)
-        return mirror_run(destination_state(d), old, in_place, e);
+        return destination_read_names(d, e) == 0 ? mirror_run(d->work, &d->spared, old, in_place, e)
+                                                 : e->code;
+    if (d->marks.undo == DESTINATION_REMOVE && destination_is_shared(d) &&
+        S_ISDIR(now.in_place.stx_mode))
+        return destination_read_names(d, e) == 0 ? mirror_remove(&d->spared, in_place, e) : e->code;
     return undo_one_step(d, &now) && fsync(d->parent) == 0 ? 0 : err_sys(e, errno, "cannot write");
 }
 

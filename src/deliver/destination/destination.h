@@ -1,10 +1,11 @@
 /* The path that pull keeps up to date. A change of it can be undone, also after a crash. All state
- * is beside it, in .NAME.copse:
+ * is in .NAME.copse, which is beside it or in the directory of --state-dir:
  *
- *     marks      struct destination_marks as one line; holds the flock
- *     names      the paths that pull has written into a directory
- *     new/NAME   the new content; after an exchange, the old content
- *     old        links to the old content, or copies, if it is not exchanged
+ *     marks        struct destination_marks as one line; holds the flock
+ *     names        the paths that pull has written into a directory
+ *     new/NAME     the new content; after an exchange, the old content
+ *     old          links to the old content, or copies, if it is not exchanged
+ *     destination  its absolute path, unless the state is beside it
  *
  * Between changes, all files there read as comments: see state_file.h.
  *
@@ -35,10 +36,11 @@ struct destination_marks {
 
 struct destination {
     struct buf name;
-    struct buf work_path, staged_path, marks_path; /* absolute */
-    struct buf given_marks_path; /* through the links of the path that was given */
+    struct buf path, work_path, staged_path, marks_path; /* absolute */
+    struct buf given_parent, given_marks_path; /* through the links of the paths that were given */
     int parent, work, stage, marks_file;
     struct destination_marks marks;
+    struct spared spared;
     bool is_in_place; /* set by the caller, or by destination_replace if it cannot exchange */
 };
 
@@ -47,13 +49,25 @@ static inline struct state_dir destination_state(const struct destination *d)
     return (struct state_dir){d->work, d->work_path.ptr};
 }
 
-/* Locks the destination, and finishes the change of a pull that was killed. A failure leaves it
- * closed. */
-int destination_open(struct destination *d, const char *path, struct err *e) CP_MUST_CHECK;
+/* Whether the options ask for a directory that is never exchanged, because it holds spared files.
+ */
+static inline bool destination_is_shared(const struct destination *d)
+{
+    return d->spared.exclude.count > 0 || d->spared.state != NULL;
+}
+
+/* Locks the destination, and finishes the change of a pull that was killed. With `state_dir`, which
+ * may be NULL, a state beside the destination moves there. `d` borrows the patterns. A failure
+ * leaves it closed. */
+int destination_open(struct destination *d, const char *path, const char *state_dir,
+                     struct exclude exclude, struct err *e) CP_MUST_CHECK;
 /* False if opening failed, if the state was removed or moved since, or if the path leads elsewhere
  * now. A zeroed destination is closed. */
 bool destination_is_open(const struct destination *d);
 void destination_close(struct destination *d);
+
+/* Whether it is a directory that is a mount point, and does not hold its state. */
+bool destination_can_lose_state(const struct destination *d);
 
 /* Finishes an earlier change, and sets `files->differ`. Fails if others have files there. */
 int destination_compare(struct destination *d, struct files *files, struct err *e) CP_MUST_CHECK;
@@ -62,7 +76,8 @@ int destination_compare(struct destination *d, struct files *files, struct err *
 int destination_replace(struct destination *d, struct files *files, bool unchecked,
                         struct err *e) CP_MUST_CHECK;
 /* In place of stage and replace, if there is no content. A reload becomes due. */
-int destination_remove(struct destination *d, struct err *e) CP_MUST_CHECK;
+int destination_remove(struct destination *d, const struct files *files,
+                       struct err *e) CP_MUST_CHECK;
 /* Keeps the content that is in place, which must be that of `files`. */
 int destination_accept(struct destination *d, const struct files *files,
                        struct err *e) CP_MUST_CHECK;

@@ -1,15 +1,23 @@
 /* Finds and locks the state of a destination: see destination.h. */
+#include "base/durable_file.h"
+#include "client/tree/key_path.h"
 #include "deliver/destination/destination_priv.h"
+#include "deliver/destination/directory_lock.h"
+#include "deliver/destination/mirror.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #define OPEN_DIRECTORY (O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
 #define NOT_PRIVATE    ((mode_t)(S_IRWXG | S_IRWXO))
+#define MARKS          "marks"
+#define STAGE          "new"
+#define RECORD         "destination"
 
 /* Kubernetes opens all directories of a volume to a group. We close ours again, but trust none that
  * everybody could write to. */
@@ -41,39 +49,57 @@ static void split_path(const char *path, struct buf *parent, struct buf *name)
     buf_add(name, path + start, end - start);
 }
 
-static void set_path(struct buf *path, const char *parent, const char *name, const char *below)
+static bool leads_to(const char *path, int fd)
 {
-    buf_printf(path, "%s/.%s.copse%s", strcmp(parent, "/") == 0 ? "" : parent, name, below);
-    (void)buf_cstr(path);
+    struct stat opened, named;
+
+    return fstat(fd, &opened) == 0 && stat(path, &named) == 0 && opened.st_dev == named.st_dev &&
+           opened.st_ino == named.st_ino;
 }
 
-/* Sets the name, the parent and the paths. */
-static int locate(struct destination *d, const char *path, struct err *e)
+static const char *without_root(const char *directory)
 {
-    struct buf parent = {0};
-    char absolute[PATH_MAX];
-    int rc = 0;
+    return strcmp(directory, "/") == 0 ? "" : directory;
+}
 
-    split_path(path, &parent, &d->name);
+/* The state is in the directory that has these two paths. */
+static void set_state_paths(struct destination *d, const char *absolute, const char *given)
+{
+    const char *name = d->name.ptr;
+
+    buf_printf(&d->work_path, "%s/.%s.copse", without_root(absolute), name);
+    buf_printf(&d->marks_path, "%s/" MARKS, buf_cstr(&d->work_path));
+    buf_printf(&d->staged_path, "%s/" STAGE "/%s", d->work_path.ptr, name);
+    buf_printf(&d->given_marks_path, "%s/.%s.copse/" MARKS, without_root(given), name);
+    (void)buf_cstr(&d->marks_path);
+    (void)buf_cstr(&d->staged_path);
+    (void)buf_cstr(&d->given_marks_path);
+}
+
+static const char *state_name(const struct destination *d)
+{
+    return strrchr(d->work_path.ptr, '/') + 1;
+}
+
+/* Sets the name, the parent and the path. `parent` gets the absolute path of the parent. */
+static int locate(struct destination *d, const char *path, char parent[PATH_MAX], struct err *e)
+{
+    split_path(path, &d->given_parent, &d->name);
 
     const char *name = buf_cstr(&d->name);
 
-    if (realpath(buf_cstr(&parent), absolute) != NULL)
-        d->parent = open(absolute, OPEN_DIRECTORY);
-    if (d->parent < 0) {
-        rc = err_sys(e, errno, "open the directory %s", parent.ptr);
-    } else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || name[0] == '\0') {
-        rc = err_set(e, ERR_USAGE, "give the name of the file or directory that pull replaces");
-    } else {
-        set_path(&d->work_path, absolute, name, "");
-        set_path(&d->marks_path, absolute, name, "/marks");
-        set_path(&d->given_marks_path, parent.ptr, name, "/marks");
-        buf_printf(&d->staged_path, "%s/new/%s", d->work_path.ptr, name);
-        (void)buf_cstr(&d->staged_path);
-    }
-    buf_fini(&parent);
-    return rc;
+    if (realpath(buf_cstr(&d->given_parent), parent) != NULL)
+        d->parent = open(parent, OPEN_DIRECTORY);
+    if (d->parent < 0)
+        return err_sys(e, errno, "open the directory %s", d->given_parent.ptr);
+    if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || name[0] == '\0')
+        return err_set(e, ERR_USAGE, "give the name of the file or directory that pull replaces");
+    buf_printf(&d->path, "%s/%s", without_root(parent), name);
+    (void)buf_cstr(&d->path);
+    return 0;
 }
+
+/* ---- one state, wherever it is ---- */
 
 static int open_private_directory(int dir, const char *name, const char *path, int *fd,
                                   struct err *e)
@@ -83,55 +109,301 @@ static int open_private_directory(int dir, const char *name, const char *path, i
     return *fd < 0 ? err_sys(e, errno, "open %s", path) : destination_keep_private(*fd, path, e);
 }
 
-static int lock_state(struct destination *d, struct err *e)
+static int refuse_locked(struct err *e)
+{
+    return err_set(e, ERR_LOCKED, "is locked by another pull");
+}
+
+static int lock_state(struct destination *d, int home, struct err *e)
 {
     const char *work = d->work_path.ptr;
-    int rc = open_private_directory(d->parent, strrchr(work, '/') + 1, work, &d->work, e);
+    int rc = open_private_directory(home, state_name(d), work, &d->work, e);
 
     if (rc == 0)
-        rc = open_private_directory(d->work, "new", work, &d->stage, e);
+        rc = open_private_directory(d->work, STAGE, work, &d->stage, e);
     if (rc != 0)
         return rc;
-    d->marks_file = openat(d->work, "marks", O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (d->marks_file < 0 || fsync(d->work) != 0 || fsync(d->parent) != 0)
+    d->marks_file = openat(d->work, MARKS, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (d->marks_file < 0 || fsync(d->work) != 0 || (fsync(home) != 0 && errno != EINVAL))
         return err_sys(e, errno, "write to %s", work);
     if (flock(d->marks_file, LOCK_EX | LOCK_NB) == 0)
         return 0;
-    return errno == EWOULDBLOCK ? err_set(e, ERR_USAGE, "is locked by another pull")
-                                : err_sys(e, errno, "lock %s", work);
+    return errno == EWOULDBLOCK ? refuse_locked(e) : err_sys(e, errno, "lock %s", work);
+}
+
+/* Whether a pull has ever changed the files with the state that has these marks. */
+static bool is_used(const char *marks_path)
+{
+    struct stat status;
+
+    return stat(marks_path, &status) == 0 && status.st_size > 0;
+}
+
+/* `owner` is the recorded path, or empty. A used state without a record is that of the name beside
+ * it; if that name is missing, somebody has moved the state here. A state in a volume goes with the
+ * volume, wherever that is mounted. If the state is another's, `owner` then has that path. */
+static bool is_our_state(const struct destination *d, int home, struct buf *owner)
+{
+    if (owner->len > 0)
+        return strcmp(buf_cstr(owner), d->path.ptr) == 0 ||
+               (d->spared.state != NULL &&
+                (access(owner->ptr, F_OK) != 0 || leads_to(owner->ptr, home)));
+    if (home == d->parent || !is_used(d->marks_path.ptr))
+        return true;
+    buf_add(owner, d->work_path.ptr, (size_t)(state_name(d) - d->work_path.ptr));
+    buf_span(owner, buf_as_span(&d->name));
+    return access(buf_cstr(owner), F_OK) != 0;
+}
+
+static int check_record(const struct destination *d, int home, struct err *e)
+{
+    struct buf owner = {0};
+    struct err why;
+    int rc = state_file_read(destination_state(d), RECORD, &owner, &why);
+    bool has_record = rc == 0;
+
+    if (rc != 0 && rc != -ENOENT)
+        rc = err_set(e, rc, "%s", why.text);
+    else if (!is_our_state(d, home, &owner))
+        rc = err_set(e, ERR_USAGE,
+                     "%s is the state of %s; choose another --state-dir. If the destination has "
+                     "moved, remove the file `" RECORD "` from the state",
+                     d->work_path.ptr, owner.ptr);
+    else if (home == d->parent)
+        rc = has_record ? state_file_remove(destination_state(d), RECORD, e) : 0;
+    else if (!span_eq(buf_as_span(&owner), buf_as_span(&d->path)))
+        rc = state_file_write(destination_state(d), RECORD, buf_as_span(&d->path), e);
+    buf_fini(&owner);
+    return rc;
+}
+
+/* `home` is the directory that holds the state. */
+static int open_state(struct destination *d, int home, struct err *e)
+{
+    int rc = lock_state(d, home, e);
+
+    if (rc == 0)
+        rc = check_record(d, home, e);
+    if (rc == 0)
+        rc = destination_read_marks(d, e);
+    return rc == 0 ? destination_finish(d, e) : rc;
+}
+
+/* ---- --state-dir ---- */
+
+/* Linux refuses a rename between two mounts before it looks at the names, and never renames ".".
+ * The subvolumes of btrfs share a mount, but differ in their device. */
+static bool can_rename(int from, int to)
+{
+    struct stat a, b;
+
+    return fstat(from, &a) == 0 && fstat(to, &b) == 0 && a.st_dev == b.st_dev &&
+           (renameat(from, ".", to, ".") == 0 || errno != EXDEV);
+}
+
+static int check_home(const struct destination *d, const struct destination *old, int home,
+                      const char *absolute, struct err *e)
+{
+    if (key_path_is_within(span_of(absolute), buf_as_span(&old->work_path)))
+        return err_set(e, ERR_USAGE, "--state-dir names the directory around %s", state_name(d));
+    if (key_path_is_within(span_of(absolute), buf_as_span(&d->path)))
+        return err_set(e, ERR_USAGE, "--state-dir must be the destination itself, or outside it");
+    if (destination_can_lose_state(d) || !can_rename(home, d->parent))
+        return err_set(e, ERR_USAGE,
+                       "--state-dir %s must be on the same mount as the destination, so that a "
+                       "rename can put files in place. For a directory, it can be the destination",
+                       absolute);
+    return 0;
+}
+
+/* New content is created in the stage. It must inherit there what it would beside the destination:
+ * the group, the ACL and the label. */
+static int imitate_parent(const struct destination *d, struct err *e)
+{
+    struct files_rights rights = {0};
+    int rc = files_rights_read(d->parent, &rights);
+    bool gives_group =
+        (rights.mode & S_ISGID) != 0 && (geteuid() == 0 || group_member(rights.group) != 0);
+
+    rights.mode = S_IRWXU | (gives_group ? S_ISGID : 0);
+    rights.user = geteuid();
+    rights.group = gives_group ? rights.group : getegid();
+    buf_clear(&rights.acl);
+    rc = rc == 0 ? files_rights_set(d->stage, &rights, e) : err_sys(e, -rc, "read its directory");
+    files_rights_fini(&rights);
+    return rc == 0 ? 0 : err_wrap(e, "prepare %s", d->work_path.ptr);
+}
+
+static int open_in_state_dir(struct destination *d, const struct destination *old,
+                             const char *given, struct err *e)
+{
+    char absolute[PATH_MAX];
+    int rc = durable_file_make_directory(AT_FDCWD, given, ACCESSPERMS, e);
+    bool is_new = rc == 0;
+
+    if (rc != 0 && rc != -EEXIST)
+        return err_wrap(e, "--state-dir");
+
+    int home = realpath(given, absolute) != NULL ? open(absolute, OPEN_DIRECTORY) : -1;
+
+    if (home < 0)
+        return err_sys(e, errno, "--state-dir %s", given);
+    set_state_paths(d, absolute, given);
+    d->spared.state = leads_to(d->path.ptr, home) ? state_name(d) : NULL;
+    rc = d->spared.state != NULL ? 0 : check_home(d, old, home, absolute, e);
+    if (rc != 0 && is_new)
+        (void)rmdir(absolute); /* the refusal is what the user must see */
+    if (rc == 0)
+        rc = open_state(d, home, e);
+    close(home);
+    return rc == 0 && d->spared.state == NULL ? imitate_parent(d, e) : rc;
+}
+
+/* ---- moving the state there ---- */
+
+/* The files that make up a state at rest, apart from its marks. */
+static int list_files(const struct destination *d, struct buf *out, struct err *e)
+{
+    struct buf names = {0};
+    int rc = file_tree_list(d->work, &names);
+
+    for (size_t at = 0; at < names.len; at += strlen(names.ptr + at) + 1) {
+        const char *name = names.ptr + at;
+
+        if (strcmp(name, MARKS) != 0 && strcmp(name, STAGE) != 0 && strcmp(name, RECORD) != 0)
+            buf_add(out, name, strlen(name) + 1);
+    }
+    buf_fini(&names);
+    return rc == 0 ? 0 : err_sys(e, -rc, "read %s", d->work_path.ptr);
+}
+
+static int remove_files(const struct destination *d, struct err *e)
+{
+    struct buf names = {0};
+    int rc = list_files(d, &names, e);
+
+    for (size_t at = 0; rc == 0 && at < names.len; at += strlen(names.ptr + at) + 1)
+        rc = state_file_remove(destination_state(d), names.ptr + at, e);
+    buf_fini(&names);
+    return rc;
+}
+
+static int replace_files(const struct destination *d, const struct destination *old, struct err *e)
+{
+    struct buf names = {0};
+    int rc = remove_files(d, e);
+
+    if (rc == 0)
+        rc = list_files(old, &names, e);
+    for (size_t at = 0; rc == 0 && at < names.len; at += strlen(names.ptr + at) + 1)
+        rc = mirror_run(d->work, &d->spared, (struct mirror_end){old->work, names.ptr + at},
+                        (struct mirror_end){d->work, names.ptr + at}, e);
+    buf_fini(&names);
+    return rc;
+}
+
+/* The state may have to cross into a volume, so it is copied. Its marks arrive last and leave
+ * first, so one of the two states is whole at any time. If both are, the later one counts. */
+static int take_over(struct destination *d, const struct destination *old, struct err *e)
+{
+    bool is_later = !is_used(d->marks_path.ptr) || old->marks.index > d->marks.index;
+    struct destination_marks marks = is_later ? old->marks : d->marks;
+    int rc = is_later && is_used(old->marks_path.ptr) ? replace_files(d, old, e) : 0;
+
+    marks.reload_due = d->marks.reload_due || old->marks.reload_due;
+    if (rc == 0 && is_used(old->marks_path.ptr))
+        rc = destination_write_marks(d, marks, e);
+    if (rc == 0)
+        rc = state_file_remove(destination_state(old), MARKS, e);
+    return rc == 0 ? remove_files(old, e) : rc;
 }
 
 static const struct destination closed = {.parent = -1, .work = -1, .stage = -1, .marks_file = -1};
 
-int destination_open(struct destination *d, const char *path, struct err *e)
+/* The old state is opened first, because undoing its change may replace the destination. One that
+ * cannot be opened, as on a read-only root, stops us only if there is no other. */
+static int open_and_move(struct destination *d, struct destination *old, const char *state_dir,
+                         struct err *e)
 {
-    *d = closed;
+    struct err why;
+    bool has_old = access(old->marks_path.ptr, F_OK) == 0 || errno != ENOENT;
+    int old_rc = has_old ? open_state(old, old->parent, &why) : 0;
+    int rc = old_rc == ERR_LOCKED ? refuse_locked(e) : open_in_state_dir(d, old, state_dir, e);
 
-    int rc = locate(d, path, e);
+    if (rc != 0 || (old_rc != 0 && is_used(d->marks_path.ptr)))
+        return rc;
+    if (old_rc != 0)
+        return err_set(e, old_rc, "%s; copy that state into %s, or remove it", why.text, state_dir);
+    if (has_old && take_over(d, old, e) != 0)
+        return err_wrap(e, "move %s", old->work_path.ptr);
+    if (has_old)
+        close(old->marks_file); /* NFS cannot remove a directory with an open file */
+    old->marks_file = -1;
+    /* What is left has no marks, and so no meaning. The next start retries. */
+    (void)!files_remove(old->parent, state_name(old));
+    return 0;
+}
 
-    if (rc == 0)
-        rc = lock_state(d, e);
-    if (rc == 0)
-        rc = destination_read_marks(d, e);
-    if (rc == 0)
-        rc = destination_finish(d, e);
-    if (rc != 0)
-        destination_close(d);
+static int open_elsewhere(struct destination *d, const char *path, const char *state_dir,
+                          struct err *e)
+{
+    struct destination old = closed;
+    char parent[PATH_MAX];
+    int rc = locate(&old, path, parent, e);
+
+    if (rc == 0) {
+        set_state_paths(&old, parent, parent);
+        old.spared.exclude = d->spared.exclude;
+        rc = open_and_move(d, &old, state_dir, e);
+    }
+    destination_close(&old);
     return rc;
 }
 
-static bool leads_to(const char *path, int fd)
-{
-    struct stat opened, named;
+/* ---- the interface ---- */
 
-    return fstat(fd, &opened) == 0 && stat(path, &named) == 0 && opened.st_dev == named.st_dev &&
-           opened.st_ino == named.st_ino;
+static int open_beside(struct destination *d, const char *parent, bool has_claim, struct err *e)
+{
+    set_state_paths(d, parent, d->given_parent.ptr);
+    /* Anybody who can read the directory can claim a name. But a pull with --state-dir would have
+     * taken the state away, so where the state is still here, its own lock decides. */
+    if (!has_claim && access(d->marks_path.ptr, F_OK) != 0)
+        return refuse_locked(e);
+
+    int rc = open_state(d, d->parent, e);
+
+    if (d->marks_file < 0 && (rc == -EROFS || rc == -EACCES))
+        err_add(e, "; --state-dir keeps the state elsewhere, also in the destination itself");
+    return rc;
+}
+
+int destination_open(struct destination *d, const char *path, const char *state_dir,
+                     struct exclude exclude, struct err *e)
+{
+    char parent[PATH_MAX];
+
+    *d = closed;
+    d->spared.exclude = exclude;
+
+    int rc = locate(d, path, parent, e);
+    bool has_claim = rc == 0 && directory_lock_claim(d->parent, d->name.ptr);
+
+    if (rc == 0 && (state_dir == NULL || leads_to(state_dir, d->parent)))
+        rc = open_beside(d, parent, has_claim, e);
+    else if (rc == 0)
+        rc = has_claim ? open_elsewhere(d, path, state_dir, e) : refuse_locked(e);
+    if (rc != 0)
+        destination_close(d);
+    else
+        (void)!destination_read_names(d, NULL); /* each round reads them, and reports damage */
+    return rc;
 }
 
 bool destination_is_open(const struct destination *d)
 {
     return d->name.ptr != NULL && leads_to(d->marks_path.ptr, d->marks_file) &&
-           leads_to(d->given_marks_path.ptr, d->marks_file);
+           leads_to(d->given_marks_path.ptr, d->marks_file) &&
+           leads_to(d->given_parent.ptr, d->parent);
 }
 
 void destination_close(struct destination *d)
@@ -143,6 +415,9 @@ void destination_close(struct destination *d)
             close(fds[i]);
     }
     buf_fini(&d->name);
+    buf_fini(&d->path);
+    buf_fini(&d->given_parent);
+    json_decref(d->spared.written);
     buf_fini(&d->work_path);
     buf_fini(&d->staged_path);
     buf_fini(&d->marks_path);

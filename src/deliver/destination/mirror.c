@@ -3,7 +3,6 @@
 
 #include "base/durable_file.h"
 #include "base/file.h"
-#include "deliver/destination/written_names.h"
 #include "deliver/files/file_tree.h"
 #include "deliver/files/files_access.h"
 
@@ -15,7 +14,7 @@
 
 struct mirror {
     int work;
-    json_t *written;
+    const struct spared *spared;
     struct buf path; /* below the top */
     size_t depth;
     struct err *e;
@@ -78,7 +77,8 @@ static int for_names(struct mirror *m, int listed, int from, int to, name_step *
         const char *name = names.ptr + at;
 
         buf_printf(&m->path, "%s%s", path_bytes > 0 ? "/" : "", name);
-        rc = step(m, (struct mirror_end){from, name}, (struct mirror_end){to, name});
+        if (strcmp(name, DRAFT) == 0 || !spared_has(m->spared, buf_cstr(&m->path)))
+            rc = step(m, (struct mirror_end){from, name}, (struct mirror_end){to, name});
         m->path.len = path_bytes;
     }
     m->depth--;
@@ -88,16 +88,40 @@ static int for_names(struct mirror *m, int listed, int from, int to, name_step *
 
 /* ---- removing ---- */
 
+static name_step remove_surplus;
+
+static int remove_directory(struct mirror *m, struct mirror_end to, int dir)
+{
+    struct stat status;
+
+    if (fstat(dir, &status) != 0)
+        return fail(m, errno);
+
+    /* If this fails and matters, the next step says so. */
+    bool is_opened = (status.st_mode & S_IRWXU) != S_IRWXU &&
+                     fchmod(dir, (status.st_mode & ALLPERMS) | S_IRWXU) == 0;
+    int rc = for_names(m, dir, -1, dir, remove_surplus);
+
+    if (rc != 0 || unlinkat(to.dir, to.name, AT_REMOVEDIR) == 0)
+        return rc;
+    /* A directory that holds the files of others stays, so the removal of ours must be synced. */
+    if (errno != ENOTEMPTY || (is_opened && fchmod(dir, status.st_mode & ALLPERMS) != 0) ||
+        fsync(dir) != 0)
+        return fail(m, errno);
+    return 0;
+}
+
 /* `from.dir` is -1 if the source has no such directory. */
 static int remove_surplus(struct mirror *m, struct mirror_end from, struct mirror_end to)
 {
     struct statx source = {0};
+    bool is_written =
+        m->depth == 0 || json_object_get(m->spared->written, buf_cstr(&m->path)) != NULL;
     int rc = from.dir >= 0 ? file_tree_status(from.dir, from.name, &source) : 0;
 
     if (rc != 0)
         return fail(m, -rc);
-    if (source.stx_mode != 0 ||
-        (json_object_get(m->written, buf_cstr(&m->path)) == NULL && strcmp(to.name, DRAFT) != 0))
+    if (source.stx_mode != 0 || (!is_written && strcmp(to.name, DRAFT) != 0))
         return 0;
     if (unlinkat(to.dir, to.name, 0) == 0)
         return 0;
@@ -106,12 +130,7 @@ static int remove_surplus(struct mirror *m, struct mirror_end from, struct mirro
 
     if (dir < 0)
         return fail(m, errno);
-    (void)fchmod(dir, S_IRWXU); /* if this fails and matters, the next step says so */
-    rc = for_names(m, dir, -1, dir, remove_surplus);
-    /* A directory that holds the files of others stays, so the removal of ours must be synced. */
-    if (rc == 0 && unlinkat(to.dir, to.name, AT_REMOVEDIR) != 0 &&
-        (errno != ENOTEMPTY || fsync(dir) != 0))
-        rc = fail(m, errno);
+    rc = remove_directory(m, to, dir);
     close(dir);
     return rc;
 }
@@ -234,6 +253,9 @@ static int match_kind(struct mirror *m, const struct side *from, struct side *to
 
 static int mirror_name(struct mirror *m, struct mirror_end from, struct mirror_end to)
 {
+    if (spared_is_their_directory(m->spared, from.dir, from.name, buf_cstr(&m->path)))
+        return 0;
+
     struct side source = {.at = from, .fd = -1}, target = {.at = to, .fd = -1};
     int rc = side_open(m, &source);
 
@@ -251,17 +273,27 @@ static int mirror_name(struct mirror *m, struct mirror_end from, struct mirror_e
     return rc;
 }
 
-int mirror_run(struct state_dir work, struct mirror_end from, struct mirror_end to, struct err *e)
+static int finish(struct mirror *m, struct mirror_end to, int rc)
 {
-    struct mirror m = {.work = work.fd, .e = e};
-    int rc = files_remove(work.fd, DRAFT);
-
-    rc = rc == 0 ? written_names_read(work, &m.written, e) : fail(&m, -rc);
-    if (rc == 0)
-        rc = mirror_name(&m, from, to);
-    if (rc == 0 && fsync(to.dir) != 0)
-        rc = fail(&m, errno);
-    json_decref(m.written);
-    buf_fini(&m.path);
+    /* A read-only file system around a volume may have no sync at all. */
+    if (rc == 0 && fsync(to.dir) != 0 && errno != EINVAL)
+        rc = fail(m, errno);
+    buf_fini(&m->path);
     return rc;
+}
+
+int mirror_run(int work, const struct spared *spared, struct mirror_end from, struct mirror_end to,
+               struct err *e)
+{
+    struct mirror m = {.work = work, .spared = spared, .e = e};
+    int rc = files_remove(work, DRAFT);
+
+    return finish(&m, to, rc == 0 ? mirror_name(&m, from, to) : fail(&m, -rc));
+}
+
+int mirror_remove(const struct spared *spared, struct mirror_end to, struct err *e)
+{
+    struct mirror m = {.work = -1, .spared = spared, .e = e};
+
+    return finish(&m, to, remove_surplus(&m, (struct mirror_end){.dir = -1}, to));
 }

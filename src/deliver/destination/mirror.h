@@ -5,14 +5,17 @@
  * mirror that was cut short can be repeated. */
 #pragma once
 
-#include "deliver/destination/state_file.h"
+#include "deliver/files/spared.h"
 
 struct mirror_end {
     int dir;
     const char *name;
 };
 
-/* `work` is the state directory. Of the files that the source lacks, only those are removed that
- * its list of written names has. The result is durable if the files of the source are. */
-int mirror_run(struct state_dir work, struct mirror_end from, struct mirror_end to,
+/* `work` is the state directory. Spared files are left out on both sides. Of the files that the
+ * source lacks, only those are removed that pull has written. The result is durable if the files of
+ * the source are. */
+int mirror_run(int work, const struct spared *spared, struct mirror_end from, struct mirror_end to,
                struct err *e) CP_MUST_CHECK;
+/* Durably removes what pull has written at `to`. Directories that hold other files stay. */
+int mirror_remove(const struct spared *spared, struct mirror_end to, struct err *e) CP_MUST_CHECK;

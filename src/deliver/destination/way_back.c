@@ -225,7 +225,7 @@ static int save_files(const struct destination *d, uint64_t version, const struc
                       struct err *e)
 {
     struct inputs *files = NULL;
-    int rc = files_survey_read(d->parent, d->name.ptr, &files, e);
+    int rc = files_survey_read(d->parent, d->name.ptr, &d->spared, &files, e);
 
     if (rc == 0) {
         struct buf bytes = encode_record(version, files->items[0].content, inputs);
@@ -343,7 +343,7 @@ int way_back_save_rights(const struct destination *d, bool keeps_missing, struct
     int rc = 0;
 
     file_walk_begin(&w, d->parent, d->name.ptr);
-    while (rc == 0 && file_walk_next(&w)) {
+    while (rc == 0 && spared_walk_next(&d->spared, &w)) {
         if (!S_ISDIR(w.status.stx_mode) && !S_ISREG(w.status.stx_mode))
             continue;
         rc = add_rights_in_place(&bytes, &w);

@@ -31,18 +31,17 @@ int written_names_read(struct state_dir work, json_t **set, struct err *e)
     return rc;
 }
 
-int written_names_check(struct state_dir work, struct span paths, struct err *e)
+int written_names_check(const json_t *set, struct span paths, struct err *e)
 {
-    json_t *known;
-    int rc = written_names_read(work, &known, e);
+    int rc = 0;
 
     for (size_t at = 0; rc == 0 && at < paths.len; at += strlen(paths.ptr + at) + 1) {
-        if (json_object_get(known, paths.ptr + at) == NULL)
-            rc = content_refuse(
-                span_of(paths.ptr + at),
-                "was not written by pull; move it away, or choose another directory", e);
+        if (json_object_get(set, paths.ptr + at) == NULL)
+            rc = content_refuse(span_of(paths.ptr + at),
+                                "was not written by pull; move it away, name it with --exclude, or "
+                                "choose another directory",
+                                e);
     }
-    json_decref(known);
     return rc;
 }
 

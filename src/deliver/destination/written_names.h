@@ -9,8 +9,8 @@
 
 /* Sets `*set` to an object with the paths as its keys, also on failure. The caller releases it. */
 int written_names_read(struct state_dir work, json_t **set, struct err *e) CP_MUST_CHECK;
-/* Fails if one of `paths` is not in the list. */
-int written_names_check(struct state_dir work, struct span paths, struct err *e) CP_MUST_CHECK;
+/* Fails if one of `paths` is not in that set. */
+int written_names_check(const json_t *set, struct span paths, struct err *e) CP_MUST_CHECK;
 /* Durably replaces the list with the paths of `content`, which may be NULL, and `old_paths`. */
 int written_names_store(struct state_dir work, const struct content *content, struct span old_paths,
                         struct err *e) CP_MUST_CHECK;

@@ -13,7 +13,7 @@ int exclude_check(const struct exclude *exclude, struct err *e)
                            FILES_PATTERN_MAX_BYTES);
         if (pattern[0] == '/' || strncmp(pattern, "./", 2) == 0 || pattern[bytes - 1] == '/')
             return err_set(e, ERR_USAGE,
-                           "--exclude takes a name or a path below the source, with no slash at "
+                           "--exclude takes a name or a relative path, with no slash at "
                            "either end, such as '*.md' or hosts/test");
     }
     return 0;

@@ -1,4 +1,4 @@
-/* The patterns of --exclude: what a push neither writes nor deletes. Pure. */
+/* The patterns of --exclude: what push and pull neither write nor delete. Pure. */
 #pragma once
 
 #include "base/err.h"
@@ -12,5 +12,5 @@ struct exclude {
 
 int exclude_check(const struct exclude *exclude, struct err *e) CP_MUST_CHECK;
 /* Whether a pattern names `path`, or a directory that it is in. `path` is what follows the top of
- * the push in a key: "/a/b", or "" for the top itself, which is never excluded. */
+ * the tree: "/a/b", or "" for the top itself, which is never excluded. */
 bool exclude_has(const struct exclude *exclude, struct span path);

@@ -116,6 +116,25 @@ static int compare_entry(struct files *f, const struct file_walk *w, struct err 
     return rc == 0 ? 0 : file_walk_refuse(w, strerror(-rc), e);
 }
 
+/* A directory with only spared files is no stranger, and is not in the way if the keys lack it. */
+static int visit(struct files *f, const struct file_walk *w, bool compares, struct err *e)
+{
+    const char *problem = obstacle(f, w);
+    bool is_wanted = f->content != NULL && content_find(f->content, buf_as_span(&w->path)) != NULL;
+    bool is_written = f->spared != NULL && json_object_get(f->spared->written, w->path.ptr) != NULL;
+    bool holds_spared = S_ISDIR(w->status.stx_mode) && !(is_wanted && is_written) &&
+                        spared_share_of(f->spared, w->dir, w->name, w->path.ptr) == SPARED_ALL;
+
+    if (w->depth > 0 && (is_written || !holds_spared))
+        buf_add(&f->paths, w->path.ptr, w->path.len + 1);
+    if (holds_spared && !is_wanted)
+        return 0;
+    if (problem != NULL)
+        return file_walk_refuse(w, problem, e);
+    f->differ = f->differ || f->content == NULL;
+    return compares ? compare_entry(f, w, e) : 0;
+}
+
 static int walk(struct files *f, int dir, bool compares, struct err *e)
 {
     struct file_walk w;
@@ -124,16 +143,12 @@ static int walk(struct files *f, int dir, bool compares, struct err *e)
     buf_clear(&f->paths);
     file_walk_begin(&w, dir, f->name);
     while (rc == 0 && file_walk_next(&w)) {
-        const char *problem = obstacle(f, &w);
-
-        if (w.depth > 0)
-            buf_add(&f->paths, w.path.ptr, w.path.len + 1);
-        if (problem != NULL)
-            rc = file_walk_refuse(&w, problem, e);
-        else if (f->content == NULL)
-            f->differ = true;
-        else if (compares)
-            rc = compare_entry(f, &w, e);
+        if (spared_has(f->spared, w.path.ptr)) {
+            f->has_spared = true;
+            w.descends = false;
+        } else {
+            rc = visit(f, &w, compares, e);
+        }
     }
     return file_walk_end(&w, rc, e);
 }
@@ -168,8 +183,10 @@ int files_compare(struct files *f, int dir, const char *name, struct err *e)
     if (rc == 0)
         rc = walk(f, dir, true, e);
     find_whether_top_stays(f);
-    for (size_t i = 0; i < f->content->count; i++)
-        f->differ = f->differ || !f->found[i].is_unchanged;
+    /* A way back can be older than the option that spares one of its files. */
+    for (size_t i = 0; !f->differ && i < f->content->count; i++)
+        f->differ = !f->found[i].is_unchanged &&
+                    !spared_by_options(f->spared, content_path(f->content, &f->content[i]));
     return rc;
 }
 

@@ -3,6 +3,7 @@
 
 #include "deliver/files/file_tree.h"
 #include "deliver/files/files_access.h"
+#include "deliver/files/spared.h"
 
 /* What exists in the place of one node. */
 struct files_found {
@@ -16,6 +17,7 @@ struct files_found {
 struct files {
     const struct content *content; /* NULL: nothing, which can only be compared */
     const struct files_access *access;
+    const struct spared *spared; /* or NULL */
     /* For each node, the rights that it gets before `access` applies. With NULL, or the mode 0, a
      * file keeps those that it has. */
     const struct files_rights *restored;
@@ -23,9 +25,10 @@ struct files {
     /* set by files_compare */
     const char *name;
     struct files_found *found; /* one for each node */
-    struct buf paths;          /* all that exist below the top, each with a NUL */
+    struct buf paths;          /* all below the top that are not spared, each with a NUL */
     bool differ;
-    bool top_stays; /* it is a directory that cannot be exchanged: a mount point, or not ours */
+    bool has_spared; /* an exchange would take those files away */
+    bool top_stays;  /* it is a directory that cannot be exchanged: a mount point, or not ours */
 };
 
 /* Looks at `name` in `dir`, which may be missing. Fails for a key that no file can be named after,

@@ -41,15 +41,25 @@ static uint32_t add_bytes(uint32_t sum, const struct file_walk *w,
     return crc32c(sum, fields, sizeof(fields));
 }
 
+/* A directory for excluded files may come and go with them, which is no edit. */
+static bool is_for_excluded(const struct file_walk *w, const struct spared *spared)
+{
+    return spared != NULL && spared->exclude.count > 0 && w->depth > 0 &&
+           S_ISDIR(w->status.stx_mode) &&
+           spared_share_of(spared, w->dir, w->name, w->path.ptr) != SPARED_NOT_ALL;
+}
+
 uint32_t files_survey_sum(int dir, const char *name, enum files_survey what,
-                          const struct files_access *access)
+                          const struct files_access *access, const struct spared *spared)
 {
     struct file_walk w;
     bool exists = false;
     uint32_t sum = 0;
 
     file_walk_begin(&w, dir, name);
-    while (file_walk_next(&w)) {
+    while (spared_walk_next(spared, &w)) {
+        if (is_for_excluded(&w, spared))
+            continue;
         exists = true;
         sum = crc32c(sum, w.path.ptr, w.path.len + 1);
         if (what == FILES_SURVEY_BYTES) {
@@ -108,7 +118,8 @@ static int read_entry(struct reading *r, const struct file_walk *w, struct err *
     return rc == 0 ? 0 : file_walk_refuse(w, strerror(-rc), e);
 }
 
-int files_survey_read(int dir, const char *name, struct inputs **out, struct err *e)
+int files_survey_read(int dir, const char *name, const struct spared *spared, struct inputs **out,
+                      struct err *e)
 {
     struct reading r = {.left_bytes = (size_t)FILES_SURVEY_MAX_MIB << 20};
     struct inputs *inputs = inputs_new(1);
@@ -116,7 +127,7 @@ int files_survey_read(int dir, const char *name, struct inputs **out, struct err
     int rc = 0;
 
     file_walk_begin(&w, dir, name);
-    while (rc == 0 && file_walk_next(&w))
+    while (rc == 0 && spared_walk_next(spared, &w))
         rc = read_entry(&r, &w, e);
     rc = file_walk_end(&w, rc, e);
     if (rc == 0)

@@ -1,7 +1,9 @@
-/* Finds out what is at a destination, without content to compare it with. */
+/* Finds out what is at a destination, without content to compare it with. Spared files do not
+ * count. */
 #pragma once
 
 #include "deliver/files/files_access.h"
+#include "deliver/files/spared.h"
 #include "deliver/inputs/inputs.h"
 
 #define FILES_SURVEY_MAX_MIB 256
@@ -14,7 +16,8 @@ enum files_survey {
 
 /* A checksum of `name` in `dir`. What cannot be read changes it too. 0 if the name is missing. */
 uint32_t files_survey_sum(int dir, const char *name, enum files_survey what,
-                          const struct files_access *access);
+                          const struct files_access *access, const struct spared *spared);
 /* Reads the files as one input, whose content is NULL if the name is missing. The caller frees
  * `*out`, which is NULL after a failure. */
-int files_survey_read(int dir, const char *name, struct inputs **out, struct err *e) CP_MUST_CHECK;
+int files_survey_read(int dir, const char *name, const struct spared *spared, struct inputs **out,
+                      struct err *e) CP_MUST_CHECK;

@@ -130,6 +130,7 @@ static const struct inputs *chosen_inputs(struct actions *a, enum choice choice)
 
 static struct machine_event render_inputs(struct actions *a, const struct machine *m)
 {
+    const struct delivery_settings *to = a->delivery.settings;
     enum exit_status status = render_run(&a->renderer, a->inputs, &a->rendering, &a->why);
     struct machine_event event = failed(a, status);
     bool differs = true;
@@ -139,6 +140,12 @@ static struct machine_event render_inputs(struct actions *a, const struct machin
     if (status != EXIT_FINE)
         return event;
     a->content = a->rendering.content;
+    if (m->round.choice != CHOICE_PROVEN && (to->exclude.count > 0 || to->state_dir != NULL)) {
+        if (delivery_open(&a->delivery, &a->why) != 0)
+            return unable(a);
+        if (delivery_refuse_spared(&a->delivery, a->content, &a->why) != 0)
+            return failed(a, EXIT_ARGUMENTS);
+    }
     if (machine_needs_comparison(m) &&
         delivery_would_change(&a->delivery, a->content, &differs, &a->why) != 0)
         return unable(a);

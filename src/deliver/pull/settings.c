@@ -41,8 +41,9 @@ int pull_settings_check_options(const struct opts *o, const char *const needs[][
 
 static int check_combinations(const struct opts *o, const struct pull_settings *s, struct err *e)
 {
-    static const char *const need_file[] = {"watch", "check",    "reload", "report", "owner",
-                                            "mode",  "in-place", "health", "lock"};
+    static const char *const need_file[] = {"watch", "check",   "reload",   "report",
+                                            "owner", "mode",    "in-place", "health",
+                                            "lock",  "exclude", "state-dir"};
     static const char *const needs[][2] = {
         {"interval", "watch"},       {"heartbeat", "watch"},  {"bake", "health"},
         {"report-output", "report"}, {"host", "config-file"},
@@ -108,9 +109,9 @@ static uint64_t hash_more(uint64_t hash, uint64_t number, const char *text)
  * on the order of the table, or on options that are not given. */
 static uint64_t hash_options(const struct opts *o)
 {
-    static const char *const others[] = {"watch",    "config-file", "heartbeat",
-                                         "interval", "report",      "report-output",
-                                         "host",     "at",          "lock"};
+    static const char *const others[] = {"watch",  "config-file",   "heartbeat", "interval",
+                                         "report", "report-output", "host",      "at",
+                                         "lock",   "state-dir"};
     uint64_t sum = 0;
 
     for (size_t i = 0; i < o->count; i++) {

@@ -150,7 +150,7 @@ static struct opts *options_for(struct settings_file *file, struct span name)
     if (opts_find(&file->machine, name) == NULL)
         return &file->global;
     if (opts_find(&file->own, name) == NULL ||
-        (file->is_for_render && is_among(name, "check decrypt")))
+        (file->is_for_render && is_among(name, "check decrypt exclude")))
         return &file->machine;
     return &file->own;
 }

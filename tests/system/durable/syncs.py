@@ -240,6 +240,14 @@ def test_pull_in_place(bench):
     bench.has_seen("remove dest/one/c", "create %sold" % STATE, "rename dest/.copse-draft dest/a", "remove dest/bad/c")
 
 
+def test_pull_moves_its_state(bench):
+    with Machine() as m:
+        pull = puller(bench, m)
+        pull(tree_of("one"))
+        pull(tree_of("one"), "--state-dir", "state")
+    bench.has_seen("rename state/%sdestination.new state/%sdestination" % (STATE, STATE), "remove %smarks" % STATE)
+
+
 def test_pull_of_live_inputs(bench):
     with Machine() as m:
         for value in "12":

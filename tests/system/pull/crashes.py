@@ -6,6 +6,7 @@ import errno
 import itertools
 import json
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -96,6 +97,32 @@ def test_every_reload_sees_one_pushed_tree(library):
         assert step > 20 and seen("killed")[-1] == lines_of("z")
         for lines in seen("killed") + seen("watched"):
             assert lines == lines_of(lines[0].partition(":")[2]), lines
+
+
+def test_state_and_excluded_files_survive_each_step(library):
+    """The pull moves its state, delivers content that the check refuses, and undoes that."""
+    good = {"a": b"good", "d": {"b": b"1", "b.ocsp": b"theirs"}}
+    health = "--bake", "0", "--health", "true", "--exclude", "*.ocsp", *RELOAD
+    with Machine() as m:
+        m.store({"good": {"a": "good", "d": {"b": "1"}}, "bad": {"a": "bad"}})
+        m.ctl("pull", *health, "/web/good", "dest")
+        (m.dest / "d/b.ocsp").write_text("theirs")
+        way_back = content(m.home / ".dest.copse/way-back")
+        for where in "state", "dest":
+            seen = []
+            for step in itertools.count(1):
+                done = pull_with_fault(library, m.ctl_words("pull", *health, "--state-dir", where, "--check", "false", "/web/bad", "dest"),
+                                       m.home, step)
+                seen.append(content(m.dest / "a"))
+                m.ctl("--endpoints", free_url(), "pull", *health, "--state-dir", where, "/web/good", "dest", status=2)
+                assert not (m.home / ".dest.copse").exists() and content(m.home / where / ".dest.copse/way-back") == way_back, done
+                shutil.move(m.home / where / ".dest.copse", m.home)
+                assert content(m.dest) == good, done
+                m.ctl("pull", *health, "/web/good", "dest")
+                assert m.reloads() == 1, done
+                if done.returncode != -signal.SIGKILL:
+                    break
+            assert done.returncode == 6 and b"bad" in seen, (done, seen)
 
 
 def test_refused_content_is_undone_without_a_server(library):

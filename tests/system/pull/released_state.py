@@ -144,6 +144,20 @@ def test_second_attempt_in_both_directions(*programs):
             heals(m, "good,bad,good,bad,good,")
 
 
+def test_state_moves_away_and_back(*programs):
+    """The way back is that of upgrade.md."""
+    with Service() as m:
+        proven(m, programs[-1])
+        with old_pull(m, programs[-1], "--watch", *SERVICE, *SHORT) as pull:
+            pull.says("index")
+            m.fails(1, "locked by another pull", "--state-dir", "state")
+        m.store("bad,")
+        m.pull(*SERVICE, *SHORT, "--state-dir", "state", status=6)
+        (m.home / "state/.dest.copse").rename(m.home / ".dest.copse")
+        old_run(m, programs[-1], status=6)
+        heals(m, "good,bad,good,bad,good,")
+
+
 def test_old_clients_beside_a_lock(*programs):
     """The push and the rollout of 1.1.0 wait for a machine that waits."""
     with Service() as m:

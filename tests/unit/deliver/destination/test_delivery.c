@@ -215,10 +215,10 @@ TEST(what_was_read_is_a_way_back)
     struct delivery d = {.settings = &settings};
     struct inputs *nothing, *before;
 
-    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", &nothing, &e), 0);
+    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", NULL, &nothing, &e), 0);
     ck_assert_ptr_null(nothing->items[0].content);
     ck_assert_int_eq(deliver(&d, tree), EXIT_FINE);
-    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", &before, &e), 0);
+    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", NULL, &before, &e), 0);
     sh("touch broken");
     ck_assert_int_eq(deliver(&d, &empty), EXIT_COMMAND);
     ck_assert(d.has_replaced && d.failed_step == DELIVERY_RELOAD && would_change(&d, &empty));

@@ -1,0 +1,95 @@
+/* The files in a destination that pull leaves alone: see spared.h. */
+#include "deliver/files/spared.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+bool spared_by_options(const struct spared *s, struct span path)
+{
+    if (s == NULL || path.len == 0)
+        return false;
+    if (s->state != NULL && span_eq(path, span_of(s->state)))
+        return true;
+
+    struct buf below = {0};
+
+    buf_char(&below, '/');
+    buf_span(&below, path);
+
+    bool is_excluded = exclude_has(&s->exclude, buf_as_span(&below));
+
+    buf_fini(&below);
+    return is_excluded;
+}
+
+static bool has_only_hex_after(const char *name, struct span start)
+{
+    if (!span_starts(span_of(name), start))
+        return false;
+
+    const char *digits = name + start.len;
+
+    return digits[0] != '\0' && digits[strspn(digits, "0123456789abcdefABCDEF")] == '\0';
+}
+
+bool spared_has(const struct spared *s, const char *path)
+{
+    const char *slash = strrchr(path, '/'), *name = slash != NULL ? slash + 1 : path;
+    bool is_leftover =
+        has_only_hex_after(name, SPAN(".nfs")) || has_only_hex_after(name, SPAN(".fuse_hidden"));
+
+    return (s != NULL && is_leftover && json_object_get(s->written, path) == NULL) ||
+           spared_by_options(s, span_of(path));
+}
+
+static enum spared_share share_of(const struct spared *s, int dir, const char *name,
+                                  const char *path, size_t depth)
+{
+    int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    struct buf names = {0}, below = {0};
+
+    if (fd < 0)
+        return SPARED_NOT_ALL;
+    buf_printf(&below, "%s%s", path, path[0] != '\0' ? "/" : "");
+
+    size_t start = below.len;
+    bool is_all = depth <= FILES_DEPTH_MAX && file_tree_list(fd, &names) == 0;
+    /* A pattern for all names in the directory holds also while there are none. */
+    bool is_empty = is_all && names.len == 0 && !spared_by_options(s, buf_as_span(&below));
+
+    for (size_t at = 0; is_all && at < names.len; at += strlen(names.ptr + at) + 1) {
+        below.len = start;
+        buf_span(&below, span_of(names.ptr + at));
+        is_all = spared_has(s, buf_cstr(&below)) ||
+                 share_of(s, fd, names.ptr + at, below.ptr, depth + 1) == SPARED_ALL;
+    }
+    close(fd);
+    buf_fini(&names);
+    buf_fini(&below);
+    if (is_empty)
+        return SPARED_EMPTY;
+    return is_all ? SPARED_ALL : SPARED_NOT_ALL;
+}
+
+enum spared_share spared_share_of(const struct spared *s, int dir, const char *name,
+                                  const char *path)
+{
+    return share_of(s, dir, name, path, 0);
+}
+
+bool spared_is_their_directory(const struct spared *s, int dir, const char *name, const char *path)
+{
+    return s != NULL && path[0] != '\0' && json_object_get(s->written, path) == NULL &&
+           spared_share_of(s, dir, name, path) == SPARED_ALL;
+}
+
+bool spared_walk_next(const struct spared *s, struct file_walk *w)
+{
+    while (file_walk_next(w)) {
+        if (!spared_has(s, w->path.ptr) &&
+            !(w->descends && spared_is_their_directory(s, w->dir, w->name, w->path.ptr)))
+            return true;
+        w->descends = false;
+    }
+    return false;
+}
