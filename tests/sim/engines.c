@@ -1,7 +1,7 @@
 /* sim_engines: runs clusters of whole members, one seed after the other.
  *
  * Usage: sim_engines [--members N] [--plant NAME] [--seconds N] [--no-snapshots]
- *                     [--mistakes] [-v|-vv] [--quiet] FROM TO
+ *                     [--no-budgets] [--mistakes] [-v|-vv] [--quiet] FROM TO
  * Runs the seeds FROM … TO - 1. Ends with 1 when one breaks a promise, and says how to repeat it.
  */
 #include "engines.h"
@@ -63,6 +63,9 @@ static void happen(struct item *it)
         break;
     case HAPPEN_HOLDER:
         leases_turn(it->who);
+        break;
+    case HAPPEN_IMPORT:
+        imports_turn();
         break;
     case HAPPEN_CHAOS:
         chaos_strike();
@@ -140,6 +143,10 @@ static void say_how_to_repeat(void)
     int n = snprintf(line, sizeof(line), "repeat: sim_engines --seconds %u", sim->opt.seconds);
     if (sim->opt.mistakes)
         n += snprintf(line + n, sizeof(line) - (size_t)n, " --mistakes");
+    if (sim->opt.no_snapshots)
+        n += snprintf(line + n, sizeof(line) - (size_t)n, " --no-snapshots");
+    if (sim->opt.no_budgets)
+        n += snprintf(line + n, sizeof(line) - (size_t)n, " --no-budgets");
     if (sim->opt.members > 0)
         n += snprintf(line + n, sizeof(line) - (size_t)n, " --members %u", sim->opt.members);
     if (sim->opt.planted != PLANT_NOTHING)
@@ -214,11 +221,13 @@ static void say_totals(uint64_t failed)
         "refused), %lu without an outcome, %lu reads, %lu quorum reads, %lu watched, %lu synced, %lu expired, "
         "%lu elections, %lu crashes, %lu ends, %lu installs, %lu changes, %lu transfers, "
         "%lu times forgotten, %lu snapshots owed, %lu outdated, %lu done with leases, "
-        "%lu nights made up for, %lu excluded\n",
+        "%lu nights made up for, %lu excluded, %lu imported, %lu without memory, "
+        "%lu times held back, %lu compactions\n",
         t->runs, failed, (double)t->virtual_ns / (double)SECOND, t->events, t->entries, t->acked,
         t->refused, t->unknown, t->reads, t->quorum_reads, t->watched, t->synced, t->expired, t->elections,
         t->crashes, t->ends, t->installs, t->changes, t->transfers, t->forgotten, t->owed,
-        t->outdated, t->leased, t->skipped, t->excluded);
+        t->outdated, t->leased, t->skipped, t->excluded, t->imported, t->no_memory, t->held_back,
+        t->compactions);
 }
 
 static unsigned plant_of(const char *name)
@@ -250,6 +259,8 @@ int main(int argc, char **argv)
             sim->opt.seconds = number(argv[++i]);
         else if (strcmp(argv[i], "--no-snapshots") == 0)
             sim->opt.no_snapshots = true;
+        else if (strcmp(argv[i], "--no-budgets") == 0)
+            sim->opt.no_budgets = true;
         else if (strcmp(argv[i], "--plant") == 0 && i + 1 < argc)
             sim->opt.planted = plant_of(argv[++i]);
         else if (strcmp(argv[i], "--mistakes") == 0)

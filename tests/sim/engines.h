@@ -12,6 +12,7 @@
  *   engines_watch    watches, and what they must be told
  *   engines_streams  streams of /v2/watch, and the copies that their clients keep
  *   engines_leases   holders of locks, and what a lock promises
+ *   engines_memory   small budgets, imports that fill them, and what admission promises
  *   engines_members  adding and removing members
  *   engines_copies   a member that goes on from an older copy of its files
  *   engines_mistakes runs of their own, in which an operator wipes or rolls back members
@@ -62,6 +63,7 @@ enum happening {
     HAPPEN_WATCH,
     HAPPEN_STREAM,
     HAPPEN_HOLDER,
+    HAPPEN_IMPORT,
     HAPPEN_CHAOS,
     HAPPEN_PROBE,
 };
@@ -114,6 +116,7 @@ struct sim_member {
     uint64_t frozen_until;
     /* lost at a crash */
     struct engine *engine;
+    struct memory_budget budget;     /* unused without weather.budgets */
     const struct consensus_ops *ops; /* the engine's */
     bool muted;                      /* it is being torn down: nothing it says is heard */
     bool ends;                       /* its process ends itself in this turn */
@@ -186,7 +189,7 @@ struct client_op {
     uint64_t prev;         /* prevIndex */
     uint64_t applied;      /* raft index; 0: not */
     bool answered, acked, did;
-    bool too_early; /* a member was too old for it: it must never be applied */
+    bool is_refused; /* a member was too old or too full for it: it must never be applied */
 };
 
 struct client {
@@ -215,7 +218,7 @@ struct sim_options {
     unsigned members; /* 0: by seed */
     unsigned planted;
     unsigned seconds;
-    bool no_snapshots, mistakes;
+    bool no_snapshots, no_budgets, mistakes;
     int verbose;
 };
 
@@ -225,13 +228,13 @@ struct weather {
     unsigned snapshot_every, trailing, forget, history, segment;
     unsigned think_ms, rate_ppm, strike_ms, restart_ms, fragile_pm;
     bool crashes, partitions, members, transfers, full, clock_steps, honest_clocks, freezes,
-        slow_links, copies;
+        slow_links, copies, budgets;
 };
 
 struct totals {
     uint64_t runs, events, entries, acked, unknown, refused, reads, quorum_reads, watched, synced, expired,
         elections, crashes, installs, snapshots, changes, transfers, ends, forgotten, owed,
-        outdated, excluded, leased, skipped, virtual_ns;
+        outdated, excluded, leased, skipped, imported, no_memory, held_back, compactions, virtual_ns;
 };
 
 struct sim_world {
@@ -395,6 +398,15 @@ void leases_turn(unsigned n);
 /* A committed event, the first time; of command C, which was stamped at AT. */
 void leases_event(const struct event *e, const struct command *c, uint64_t at);
 
+/* engines_memory.c */
+/* Returns the budget for a start of M, or NULL if the members of this seed have none. */
+struct memory_budget *budget_start(struct sim_member *m);
+/* Tells M a size of its process that follows from its data. */
+void budget_measure(struct sim_member *m);
+void imports_turn(void);
+/* M is the first member that has applied C. */
+void imports_applied(const struct sim_member *m, const struct command *c);
+
 /* engines_streams.c */
 void stream_turn(unsigned n);
 void streams_member_gone(unsigned member);
@@ -437,6 +449,8 @@ enum planted {
     PLANT_SNAPSHOT_NOT_OWED,
     PLANT_OUTDATED_UNTOLD,
     PLANT_LINEAGE_UNTOLD,
+    PLANT_GROWTH_UNCOUNTED,
+    PLANT_FOLLOWER_LIMIT_IGNORED,
     PLANTS,
 };
 extern const char *const planted_names[PLANTS];
@@ -452,6 +466,8 @@ void planted_forgotten(struct sim_member *m, struct consensus *c);
 void planted_stored(struct sim_member *m, uint64_t index, const struct log_entry *e);
 bool planted_done(const struct sim_member *m, uint64_t index);
 void planted_submitted(struct consensus *c, const struct log_entry *e, uint64_t now_ms);
+/* Before A judges a write. */
+void planted_admission(struct admission *a);
 static inline bool planted(enum planted which)
 {
     return sim->opt.planted == (unsigned)which;

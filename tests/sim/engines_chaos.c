@@ -13,6 +13,7 @@ static void provoke(struct weather *w)
     w->crashes = w->partitions = w->transfers = w->slow_links = true;
     w->members = w->full = w->clock_steps = w->honest_clocks = false;
     w->copies = planted(PLANT_OUTDATED_UNTOLD);
+    w->budgets = planted(PLANT_GROWTH_UNCOUNTED) || planted(PLANT_FOLLOWER_LIMIT_IGNORED);
     if (w->copies)
         w->partitions = w->slow_links = false;
     w->strike_ms = 200;
@@ -81,6 +82,7 @@ void chaos_weather(void)
     w->forget = 1 + (unsigned)(sim_mix(sim->seed, 0xf0) % 60);
     w->honest_clocks = !w->clock_steps && sim_chance(500);
     w->copies = !calm && sim_mix(sim->seed, 0xc0) % 2 == 0;
+    w->budgets = sim->seed % 3 == 0 && !sim->opt.no_budgets && !sim->opt.mistakes;
     if (sim->opt.no_snapshots)
         w->snapshot_every = UINT32_MAX;
     if (calm)
@@ -124,6 +126,8 @@ void chaos_begin(void)
         watch_begin(i);
     for (unsigned i = 0; i < STREAMS; i++)
         sim_push((struct item){.at = (1 + i) * MS, .what = HAPPEN_STREAM, .who = i});
+    if (sim->weather.budgets)
+        sim_push((struct item){.at = SECOND, .what = HAPPEN_IMPORT});
     sim_push(strike_later());
     sim_push((struct item){.at = SECOND, .what = HAPPEN_PROBE});
 }
@@ -305,6 +309,10 @@ void chaos_heal(void)
     if (sim->weather.transfers && sim->settle_at > sim->now + 10 * SECOND)
         sim->roll_at = sim->now + 5 * SECOND + sim_below(sim->settle_at - sim->now - 10 * SECOND);
     sim->weather.stall_pm = 0;
+    /* A small budget keeps less than a second of the log. A member that takes longer to receive and
+     * load a snapshot would never catch up. */
+    if (sim->weather.budgets)
+        sim->weather.job_ms = 20;
     for (unsigned i = 1; i <= MEMBERS; i++) {
         struct sim_member *m = &sim->member[i];
         for (unsigned k = 1; k <= MEMBERS; k++) {
@@ -335,6 +343,7 @@ void chaos_probe(void)
             m->full_until = 0;
             faultio_space(m->files, UINT64_MAX);
         }
+        budget_measure(m);
     }
     wire_say_levels();
     members_probe();

@@ -62,6 +62,8 @@ static void look(struct sim_member *m, unsigned key)
     size_t cause;
     const struct node *node;
     struct node_view view;
+    if (engine_is_loading(m->engine)) /* it has no tree, and the API refuses reads */
+        return;
     client_key_path(key, path);
     const struct version *v = store_pin(m->engine->state.store, READER);
     struct change want = held_at(key, version_index(v));
@@ -158,7 +160,13 @@ static void write_done(struct proposal *p)
     if (!sim->inside->muted && p->code == V2_NOT_SUPPORTED) {
         if (op->applied != 0 || sim->now > sim->chaos_end + 5 * SECOND)
             sim_fail("TOO-EARLY op %u, applied at %lu", c->op, op->applied);
-        op->too_early = true;
+        op->is_refused = true;
+    } else if (!sim->inside->muted && p->code == V2_NO_MEMORY) {
+        if (op->applied != 0 || !sim->weather.budgets)
+            sim_fail("NO-MEMORY op %u, applied at %lu", c->op, op->applied);
+        op->is_refused = true;
+        c->streak = 0;
+        sim->total.no_memory++;
     } else if (!sim->inside->muted && p->code != V2_RAFT_INTERNAL) {
         check_answer(p, c->op);
         c->streak++;

@@ -173,6 +173,8 @@ static struct engine_conf conf_of(struct sim_member *m)
                                 .forget_entries = sim->weather.forget,
                                 .segment_bytes = sim->weather.segment,
                                 .history_events = sim->weather.history,
+                                .memory = budget_start(m),
+                                .version = "simulated",
                                 .clock = &m->clock,
                                 .io = &m->io,
                                 .removed = on_removed,

@@ -26,6 +26,8 @@ const char *const planted_names[PLANTS] = {
     [PLANT_SNAPSHOT_NOT_OWED] = "snapshot-not-owed",
     [PLANT_OUTDATED_UNTOLD] = "outdated-untold",
     [PLANT_LINEAGE_UNTOLD] = "lineage-untold",
+    [PLANT_GROWTH_UNCOUNTED] = "growth-uncounted",
+    [PLANT_FOLLOWER_LIMIT_IGNORED] = "follower-limit-ignored",
 };
 
 static struct frame *last_forward[MEMBERS + 1]; /* that arrived, of each member */
@@ -260,6 +262,30 @@ void planted_submitted(struct consensus *c, const struct log_entry *e, uint64_t 
     struct log_entry again = {.type = e->type, .payload = blob_copy(blob_span(e->payload))};
     (void)__real_consensus_submit(c, &again, 1, now_ms, &index);
     blob_unref(again.payload);
+}
+
+/* ---- admission ---- */
+
+/* The writes on their way are taken to need no room. */
+void planted_admission(struct admission *a)
+{
+    if (planted(PLANT_GROWTH_UNCOUNTED))
+        a->growth_bytes = a->older_growth_bytes = 0;
+}
+
+struct memory_shortage __wrap_member_reports_least_room(const struct member_reports *reports,
+                                                        uint64_t data_bytes);
+struct memory_shortage __real_member_reports_least_room(const struct member_reports *reports,
+                                                        uint64_t data_bytes);
+
+/* The leader looks only at its own limit. */
+struct memory_shortage __wrap_member_reports_least_room(const struct member_reports *reports,
+                                                        uint64_t data_bytes)
+{
+    if (planted(PLANT_FOLLOWER_LIMIT_IGNORED))
+        return __real_member_reports_least_room(&(struct member_reports){.env = reports->env},
+                                                data_bytes);
+    return __real_member_reports_least_room(reports, data_bytes);
 }
 
 /* ---- time and watches ---- */

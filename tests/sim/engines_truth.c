@@ -236,7 +236,7 @@ static void check_op(uint64_t index)
         sim_fail("INVENTED op %u at %lu", now.op, index);
     if (op->applied != 0)
         sim_fail("APPLIED-TWICE op %u at %lu and %lu", now.op, op->applied, index);
-    if (op->too_early)
+    if (op->is_refused)
         sim_fail("REFUSED op %u is applied at %lu", now.op, index);
     if (index <= op->floor)
         sim_fail("NOT-LINEAR op %u at %lu began after %lu was told", now.op, index, op->floor);
@@ -264,6 +264,8 @@ static void first_applied(struct sim_member *m, uint64_t index, const struct log
     sim->total.entries++;
     if (now.ours)
         time_applied(index, &now.command, now.event);
+    if (now.ours)
+        imports_applied(m, &now.command);
     if (now.ours && now.command.kind >= COMMAND_MEMBER_ADD &&
         now.command.kind <= COMMAND_MEMBER_UPDATE)
         members_applied(&now.command);
@@ -392,7 +394,8 @@ void truth_after_step(struct sim_member *m)
                  m->applied, sim->truth[m->applied].store_index);
     if (index < m->read_index)
         sim_fail("BACKWARDS m%u shows store index %lu after %lu", m->n, index, m->read_index);
-    if (index != m->read_index && (m->applied % TREE_EVERY == 0 || any_unproven()))
+    if (index != m->read_index && !engine_is_loading(m->engine) &&
+        (m->applied % TREE_EVERY == 0 || any_unproven()))
         check_tree(m);
     m->read_index = index;
     watch_check(m, index);

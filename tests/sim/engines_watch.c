@@ -50,11 +50,6 @@ static void on_event(struct subscription *s, struct event *event)
         hear(CP_CONTAINER_OF(s, struct watch_client, w.subscription), event);
 }
 
-static void on_wake(struct subscription *s)
-{
-    subscriber_read_news(s, on_event);
-}
-
 /* What the full blocks of the history at M have for C. False: a long poll that is answered. */
 static bool read_past(struct watch_client *c, struct sim_member *m)
 {
@@ -81,6 +76,27 @@ static void on_ended(struct watch *w)
     sim_push((struct item){
         .at = sim->now + sim_below(50) * MS, .what = HAPPEN_WATCH, .who = c->n, .life = c->visit});
     c->ended = true;
+}
+
+/* Within a small budget, one turn can fill the window of the hub. The feed then has a gap, and the
+ * watch continues from the event history. */
+static void on_wake(struct subscription *s)
+{
+    (void)subscription_take_news(s);
+    for (bool wants_more = true; wants_more && subscription_has_unread(s);) {
+        struct event *event = subscription_read(s);
+        if (event == NULL) {
+            CP_ASSERT(sim->weather.budgets);
+            s->after = UINT64_MAX;
+            on_ended(CP_CONTAINER_OF(s, struct watch, subscription));
+            return;
+        }
+        if (event->index > s->after) {
+            on_event(s, event);
+            wants_more = s->stream;
+        }
+        event_unref(event);
+    }
 }
 
 static void on_closed(struct watch *w)

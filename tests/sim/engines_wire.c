@@ -145,7 +145,8 @@ static bool wire_send_snapshot(void *ctx, uint64_t to_id, struct frame **fp)
     p->frame = *fp;
     *fp = NULL;
     s->sending = true;
-    post(p, sim->now + delay(s) + sim_below(sim_chance(800) ? 50 * MS : 3 * SECOND));
+    uint64_t slow_ns = sim->healed && sim->weather.budgets ? 50 * MS : 3 * SECOND; /* chaos_heal */
+    post(p, sim->now + delay(s) + sim_below(sim_chance(800) ? 50 * MS : slow_ns));
     return true;
 }
 
