@@ -54,6 +54,13 @@ static bool take(struct memory_hold *hold, size_t bytes, size_t limit_bytes)
 
 /* ---- holds ---- */
 
+/* The largest hold always fits when it is alone. More depends on the memory that is really free. */
+static size_t limit_for_holds(const struct memory_budget *budget)
+{
+    return num_min(as_counted(budget, POOL_READS, SIZE_MAX) + atomic_load(&budget->free_bytes) / 8,
+                   pool_bytes(budget, POOL_READS, true));
+}
+
 void memory_hold_anyway(struct memory_hold *hold, size_t bytes)
 {
     if (hold->budget != NULL)
@@ -62,11 +69,15 @@ void memory_hold_anyway(struct memory_hold *hold, size_t bytes)
 
 bool memory_hold(struct memory_hold *hold, size_t bytes)
 {
-    bool is_free = bytes <= MEMORY_HOLD_SMALL || hold->budget == NULL;
-    if (!is_free && take(hold, bytes, pool_bytes(hold->budget, hold->pool, true)))
+    if (bytes <= MEMORY_HOLD_SMALL || hold->budget == NULL) {
+        memory_release(hold);
+        return true;
+    }
+    memory_budget_note_use(hold->budget, num_excess(bytes, hold->asked_bytes));
+    if (take(hold, bytes, limit_for_holds(hold->budget)))
         return true;
     memory_release(hold);
-    return is_free;
+    return false;
 }
 
 bool memory_hold_growing(struct memory_hold *hold, size_t bytes)
@@ -86,7 +97,7 @@ size_t memory_hold_room(const struct memory_budget *budget)
 {
     if (budget == NULL)
         return SIZE_MAX;
-    size_t free_bytes = num_excess(pool_bytes(budget, POOL_READS, true),
+    size_t free_bytes = num_excess(limit_for_holds(budget),
                                    atomic_load(&budget->clients.pools[POOL_READS].held_bytes));
     return free_bytes < as_counted(budget, POOL_READS, SIZE_MAX) ? free_bytes
                                                                  : memory_hold_most(budget);
@@ -113,16 +124,28 @@ static bool fits_beside(const struct memory_claim *claim, size_t held_bytes)
     return held_bytes + bytes <= limit_for(claim) + claim->hold.bytes;
 }
 
-static bool grant(struct memory_claim *claim)
+/* Compares a claim that fits into its pool with the size of the process. Near the limit, that
+ * includes the writes in progress, which may not have taken their memory yet. And only a write that
+ * is alone may use the margin above the ceiling. */
+static bool fits_process(const struct memory_claim *claim)
 {
     struct memory_budget *budget = claim->hold.budget;
-    const struct memory_need *need = &claim->need;
-    size_t before_bytes = claim->hold.asked_bytes;
-    if (!take(&claim->hold, need->bytes, limit_for(claim)))
+    if (claim->need.pool != POOL_WRITES)
+        return memory_has_room(budget, claim->need.new_bytes);
+    size_t held_bytes = atomic_load(&pool_of(&claim->hold)->held_bytes);
+    if (held_bytes > claim->hold.bytes && atomic_load(&budget->free_bytes) == 0 &&
+        !memory_has_room(budget, held_bytes + budget->limit_bytes - memory_ceiling(budget)))
         return false;
-    memory_budget_note_use(budget, need->bytes);
-    if (need->pool == POOL_WRITES ? memory_admit_write(budget, need->new_bytes)
-                                  : memory_has_room(budget, need->new_bytes))
+    return memory_admit_write(budget, claim->need.new_bytes);
+}
+
+static bool grant(struct memory_claim *claim)
+{
+    size_t before_bytes = claim->hold.asked_bytes;
+    if (!take(&claim->hold, claim->need.bytes, limit_for(claim)))
+        return false;
+    memory_budget_note_use(claim->hold.budget, claim->need.bytes);
+    if (fits_process(claim))
         return true;
     memory_hold_anyway(&claim->hold, before_bytes);
     return false;
@@ -252,9 +275,10 @@ static struct memory_step next_of_pool(struct client_pool *pool, void *owner, ui
         struct memory_claim *claim = CP_CONTAINER_OF(at, struct memory_claim, waiting);
         if (now_ms < pool->refused_until_ms && claim->need.new_bytes >= pool->refused_bytes)
             continue;
-        if (!fits_beside(claim, atomic_load(&pool->held_bytes))) {
-            if (fits_beside(claim, pool->stalled_bytes + claim->hold.bytes))
-                break; /* the others will end by themselves */
+        size_t held_bytes = atomic_load(&pool->held_bytes);
+        if (!fits_beside(claim, held_bytes)) {
+            if (!fits_beside(claim, num_excess(held_bytes, pool->stalled_bytes)))
+                break; /* cutting would not help yet */
             return cut_largest(pool, 1, owner);
         }
         if (claim->owner != owner)

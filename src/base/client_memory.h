@@ -124,5 +124,6 @@ struct memory_step {
 };
 
 /* While claims wait, each owner calls this after it has released memory, and every few
- * milliseconds. It repeats the call as long as the step names a claim. */
+ * milliseconds. It repeats the call as long as the step names a claim, and first releases the
+ * memory of one that is cut. */
 struct memory_step client_memory_next(struct memory_budget *budget, void *owner, uint64_t now_ms);

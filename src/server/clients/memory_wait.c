@@ -5,7 +5,9 @@
 /* A client that has moved nothing at so many looks in a row is quiet. Counting looks instead of
  * time keeps a pause of this process from being blamed on the client. */
 #define QUIET_LOOKS 4
-#define STALLED_S   1 /* it has stalled if it is quiet, and has moved nothing for longer */
+/* It has stalled if it is quiet, and has moved nothing for so long. */
+#define STALLED_S     1
+#define STALLED_LOOKS (STALLED_S * 1000 / MEMORY_LOOK_MS)
 
 bool memory_wait_begin(struct request *k, struct memory_claim *claim)
 {
@@ -52,8 +54,10 @@ static uint64_t progress_of(const struct request *k)
 
 static bool has_stalled(const struct request *k)
 {
-    return k->conn->stage != HTTPD_WAITING && k->quiet_looks >= QUIET_LOOKS &&
-           k->progress == progress_of(k) && k->worker->loop.now_s - k->conn->moved_s > STALLED_S;
+    if (k->conn->stage == HTTPD_WAITING || k->progress != progress_of(k))
+        return false;
+    return k->quiet_looks >= STALLED_LOOKS ||
+           (k->quiet_looks >= QUIET_LOOKS && k->worker->loop.now_s - k->conn->moved_s > STALLED_S);
 }
 
 static void look_for_stall(struct request *k)
@@ -103,6 +107,8 @@ static void cut(struct request *k)
     }
     memory_claim_end(&k->work_memory);
     memory_release(&k->piece);
+    api_listing_free(k->listing);
+    k->listing = NULL;
     httpd_close(k->conn);
 }
 

@@ -126,14 +126,19 @@ TEST(the_stalled_client_that_holds_the_most_is_cut_and_no_other)
     }
     ck_assert(ask(3, POOL_READS, MIB));
     expect(MEMORY_NOTHING, NULL); /* nobody needs their memory */
-    ck_assert(!ask(4, POOL_READS, MIB));
-    expect(MEMORY_NOTHING, NULL); /* the reader that has not stalled will end */
-    memory_claim_give_up(&claims[4]);
     ck_assert(!ask(4, POOL_READS, 5 * MIB));
     expect(MEMORY_CUT, &claims[1]);
-    expect(MEMORY_NOTHING, NULL);
     memory_claim_end(&claims[1]);
     expect(MEMORY_GRANTED, &claims[4]);
+    expect(MEMORY_NOTHING, NULL);
+}
+
+TEST(nobody_is_cut_in_vain)
+{
+    ck_assert(ask(0, POOL_READS, 12 * MIB) && ask(1, POOL_READS, MIB));
+    memory_claim_stall(&claims[1], MIB);
+    ck_assert(!ask(2, POOL_READS, 5 * MIB));
+    expect(MEMORY_NOTHING, NULL);
 }
 
 TEST(a_step_of_another_owner_names_that_owner)

@@ -241,6 +241,6 @@ bool api_listing_is_pinned(const struct api_listing *l)
 
 void api_listing_free(struct api_listing *l)
 {
-    atomic_fetch_sub(&listings, 1);
+    atomic_fetch_sub(&listings, l != NULL);
     mem_free(l);
 }
