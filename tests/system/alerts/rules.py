@@ -49,6 +49,8 @@ ROWS = [
     Row("CopseCertificateExpires", {'copse_tls_renewal_due{file="ca.pem"}': "0 1x10 0", 'copse_tls_renewal_due{file="cert.pem"}': "0x12"},
         fires=[11], silent=[10, 12]),
     Row("CopseLeaderChanges", {"etcd_server_leader_changes_seen_total": "9x19 11x9 13x20"}, fires=[30], silent=[29, 40]),
+    Row("CopseLeaderChanges", {"etcd_server_leader_changes_seen_total": "9x19 12x20"}, silent=range(18, 40)),
+    Row("CopseLeaderChanges", {"etcd_server_leader_changes_seen_total": "9x19 1x4 5x9"}, fires=[25], silent=[20, 24]),  # a restart
     Row("CopseDiskFull", {"copse_disk_full": "0 1 0"}, fires=[1], silent=[0, 2]),
     Row("CopseMemoryNearlyFull", {"copse_data_bytes": "80x9 81x9", "copse_data_limit_bytes": "100x19", "copse_memory_limit_bytes": "200x19"},
         fires=[15], silent=[9, 14]),
