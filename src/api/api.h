@@ -19,7 +19,9 @@ enum peer_refusal {
 };
 
 struct api_certificate {
-    int64_t end_s; /* since 1970; 0 without TLS */
+    int64_t end_s;     /* since 1970; 0 or INT64_MAX if no end is near */
+    const char *fault; /* why it cannot work, or NULL */
+    bool is_held_back; /* the certificate from before is still in use */
     const char *file, *remedy;
 };
 
@@ -47,16 +49,16 @@ struct api {
     /* The founding id with which member ID was last refused, or 0. May be NULL. Any thread. */
     uint64_t (*refused_founding_id)(void *peers, uint64_t id);
     void *peers;
-    /* This member's certificate or CA that expires first. May be NULL. Any thread. */
+    /* This member's certificate or CA that needs attention first. May be NULL. Any thread. */
     struct api_certificate (*first_certificate)(const void *certificates);
     const void *certificates;
-    bool would_found_alone;  /* without its data, it would found a cluster of its own */
-    bool bypasses_cert_auth; /* other hosts reach a plain URL, despite --client-cert-auth */
+    bool would_found_alone;       /* without its data, it would found a cluster of its own */
+    bool bypasses_cert_auth;      /* other hosts reach a plain URL, despite --client-cert-auth */
     const char *listen_peer_urls; /* for people; NULL: none */
     const struct span *peer_urls; /* advertised; none unless the settings name them */
     unsigned n_peer_urls;
-    struct span client_url;       /* the first that is advertised */
-    bool health_only;             /* /metrics, /health, /livez and /readyz, nothing else */
+    struct span client_url; /* the first that is advertised */
+    bool health_only;       /* /metrics, /health, /livez and /readyz, nothing else */
     /* Adds what the floors above know to /metrics; any thread. */
     void (*metrics)(void *metrics_ctx, struct buf *out);
     void *metrics_ctx;

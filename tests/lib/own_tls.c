@@ -26,7 +26,8 @@ struct tls *own_tls(bool asks_clients)
                                   .allowed_host = "",
                                   .cipher_suites = "",
                                   .min_version = "",
-                                  .max_version = ""};
+                                  .max_version = "",
+                                  .serves = true};
 
     ck_assert_msg(tls_new(&tls, &conf, &e) == 0, "%s", e.text);
     unlink(cert);

@@ -280,7 +280,7 @@ static void check_disk(const struct survey_member *m, struct problem *p)
     buf_lit(&p->remedy, "Make room on the disk, but delete nothing in the data directory.");
 }
 
-/* Reports carry only the time, so a member can name only its own file. */
+/* Reports carry only the time, so a member can name only its own file and its own faults. */
 static void check_certificate(const struct survey *s, const struct survey_member *m,
                               struct problem *p)
 {
@@ -290,10 +290,16 @@ static void check_certificate(const struct survey *s, const struct survey_member
     if (m->row->id == s->self && s->api->first_certificate != NULL)
         first = s->api->first_certificate(s->api->certificates);
     int64_t now_s = s->wall_ns / NS_PER_S;
-    if (first.end_s == 0 || first.end_s > now_s + DIAGNOSIS_CERTIFICATE_DAYS * DAY_S)
+    bool is_near = first.end_s != 0 && first.end_s <= now_s + DIAGNOSIS_CERTIFICATE_DAYS * DAY_S;
+    if (first.fault == NULL && !is_near)
         return;
     p->kind = PROBLEM_CERTIFICATE;
-    if (first.end_s <= now_s) {
+    if (first.fault != NULL) {
+        buf_printf(&p->message, " %s, because %s",
+                   first.is_held_back ? "still uses its old certificate, and holds back the new one"
+                                      : "has a certificate that cannot work",
+                   first.fault);
+    } else if (first.end_s <= now_s) {
         buf_lit(&p->message, " has an expired certificate");
     } else {
         buf_lit(&p->message, " has a certificate that expires in ");

@@ -358,13 +358,15 @@ static json_t *find_certificate_problem(const json_t *status, struct span member
     return NULL;
 }
 
-/* Only a member itself knows which of its files expires, and how that is renewed. */
+/* Only a member itself knows which of its files expires or cannot work, and what to do. */
 static void take_own_certificate(json_t *status, const struct response *r)
 {
     json_t *own = find_certificate_problem(r->status, node_text(r->status, "self"));
     json_t *reported = find_certificate_problem(status, node_text(r->status, "self"));
 
-    if (own != NULL && reported != NULL && own != reported)
+    if (own != NULL && reported == NULL)
+        (void)json_array_append(json_object_get(status, "problems"), own);
+    else if (own != NULL && own != reported)
         (void)json_object_update(reported, own);
 }
 
@@ -429,8 +431,8 @@ static bool join(struct response *best, struct response *r, const struct respons
             return false;
         }
     }
-    add_own_problems(best->status, r);
     take_own_certificate(best->status, r);
+    add_own_problems(best->status, r);
     add_warnings_and_level(best->status, r);
     return is_healthy(r->status);
 }

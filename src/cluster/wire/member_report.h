@@ -24,7 +24,7 @@ struct member_report {
     uint64_t data_bytes;
     uint64_t data_limit_bytes; /* writes that would grow the data beyond it are refused */
     uint64_t disk_free_bytes;  /* or REPORT_UNKNOWN */
-    int64_t certificate_end_s; /* the earliest, since 1970; 0 without TLS */
+    int64_t certificate_end_s; /* since 1970, or 0: see secure_reported_end_s */
     bool log_full;
     bool memory_exhausted; /* the data must not grow, even below its limit */
     uint8_t troubles;      /* bits of enum member_trouble */

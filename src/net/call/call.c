@@ -70,7 +70,8 @@ static void set_trust(struct call *c, struct peer_trust t)
         t.cert_file = tls_path(c->files, TLS_CERT);
         t.key_file = tls_path(c->files, TLS_KEY);
         t.ca_file = tls_path(c->files, TLS_CA);
-        t.crl_file = tls_path(c->files, TLS_CRL);
+        if (is_set(t.ca_file)) /* without one, `t.tls` has not read the list */
+            t.crl_file = tls_path(c->files, TLS_CRL);
     }
     if (is_set(t.cert_file)) {
         curl_easy_setopt(e, CURLOPT_SSLCERT, t.cert_file);

@@ -2,10 +2,7 @@
 
 #include "net/tls/set.h"
 
-/* A list that was not renewed in time still says who is out. */
-#define OUT_OF_DATE                                                                                \
-    ((unsigned)GNUTLS_CERT_REVOCATION_DATA_SUPERSEDED |                                            \
-     (unsigned)GNUTLS_CERT_REVOCATION_DATA_ISSUED_IN_FUTURE)
+#include <string.h>
 
 int crl_parse(struct crl *out, const char *path, const gnutls_datum_t *bytes, struct err *e)
 {
@@ -41,8 +38,8 @@ static bool is_signed_by(gnutls_x509_crl_t list, gnutls_x509_crt_t authority)
     if (gnutls_x509_crl_verify(list, &authority, 1, 0, &status) < 0)
         return false;
     /* INVALID only sums up the others. */
-    return (status & ~(OUT_OF_DATE | (unsigned)GNUTLS_CERT_INVALID)) == 0 &&
-           (status == 0 || (status & OUT_OF_DATE) != 0);
+    return (status & ~(CRL_OUT_OF_DATE | (unsigned)GNUTLS_CERT_INVALID)) == 0 &&
+           (status == 0 || (status & CRL_OUT_OF_DATE) != 0);
 }
 
 static bool is_signed(gnutls_x509_crl_t list, gnutls_x509_trust_list_t trusted)
@@ -65,6 +62,22 @@ bool crl_is_signed(const struct crl *c, gnutls_x509_trust_list_t trusted)
     for (unsigned i = 0; i < c->n; i++) {
         if (!is_signed(c->lists[i], trusted))
             return false;
+    }
+    return true;
+}
+
+bool crl_add_signed(struct buf *pem, const struct crl *c, gnutls_x509_trust_list_t trusted)
+{
+    for (unsigned i = 0; i < c->n; i++) {
+        gnutls_datum_t text;
+
+        if (!is_signed(c->lists[i], trusted))
+            continue;
+        if (gnutls_x509_crl_export2(c->lists[i], GNUTLS_X509_FMT_PEM, &text) < 0)
+            return false;
+        if (pem->len == 0 || memmem(pem->ptr, pem->len, text.data, text.size) == NULL)
+            buf_add(pem, text.data, text.size);
+        gnutls_free(text.data);
     }
     return true;
 }

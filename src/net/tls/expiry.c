@@ -1,8 +1,8 @@
 #include "net/tls/expiry.h"
 
-#define RENEWAL_S (TLS_RENEWAL_DAYS * INT64_C(86400))
+#include <string.h>
 
-static const struct tls_expiry never = {.end_s = INT64_MAX, .due_s = INT64_MAX};
+#define PATH_STEPS_MAX 16 /* CAs may have signed each other */
 
 int expiry_read_certificates(struct certificates *out, const gnutls_datum_t *pem)
 {
@@ -23,61 +23,184 @@ void tls_expiry_limit(struct tls_expiry *expiry, struct tls_expiry other)
 {
     if (other.end_s < expiry->end_s)
         expiry->end_s = other.end_s;
-    if (other.due_s < expiry->due_s)
-        expiry->due_s = other.due_s;
+    if (other.soon_s < expiry->soon_s)
+        expiry->soon_s = other.soon_s;
 }
 
-static struct tls_expiry expiry_of(gnutls_x509_crt_t crt)
+static int64_t end_of(gnutls_x509_crt_t crt)
 {
-    int64_t end_s = gnutls_x509_crt_get_expiration_time(crt);
-    int64_t third_s = (end_s - gnutls_x509_crt_get_activation_time(crt)) / 3;
-    return (struct tls_expiry){.end_s = end_s,
-                               .due_s = end_s - (third_s < RENEWAL_S ? third_s : RENEWAL_S)};
+    return gnutls_x509_crt_get_expiration_time(crt);
 }
 
-struct tls_expiry expiry_of_chain(struct certificates chain)
+/* The one rule for "soon". Tools such as certbot renew when a third of the life is left, so a
+ * quarter leaves them time. */
+static int64_t soon_from(gnutls_x509_crt_t crt)
 {
-    struct tls_expiry first = never;
-    for (unsigned i = 0; i < chain.n; i++)
-        tls_expiry_limit(&first, expiry_of(chain.items[i]));
+    int64_t quarter_s = (end_of(crt) - gnutls_x509_crt_get_activation_time(crt)) / 4;
+    return end_of(crt) - (quarter_s < TLS_SOON_S ? quarter_s : TLS_SOON_S) + 1;
+}
+
+static void count(struct tls_expiry *expiry, gnutls_x509_crt_t crt, int64_t now_s)
+{
+    int64_t end_s = end_of(crt);
+    tls_expiry_limit(expiry,
+                     (struct tls_expiry){end_s, now_s >= soon_from(crt) ? end_s : TLS_NEVER});
+}
+
+struct tls_expiry expiry_of_all(struct certificates list, int64_t now_s)
+{
+    struct tls_expiry first = EXPIRY_NEVER;
+    for (unsigned i = 0; i < list.n; i++)
+        count(&first, list.items[i], now_s);
     return first;
+}
+
+int64_t expiry_next_change_s(struct certificates list, int64_t now_s)
+{
+    int64_t next_s = TLS_NEVER;
+    for (unsigned i = 0; i < list.n; i++) {
+        gnutls_x509_crt_t crt = list.items[i];
+        int64_t times[] = {gnutls_x509_crt_get_activation_time(crt), soon_from(crt),
+                           end_of(crt) + 1};
+        for (size_t k = 0; k < CP_COUNT(times); k++)
+            if (times[k] > now_s && times[k] < next_s)
+                next_s = times[k];
+    }
+    return next_s;
+}
+
+bool expiry_is_root(gnutls_x509_crt_t crt)
+{
+    return gnutls_x509_crt_check_issuer(crt, crt) != 0;
 }
 
 /* Checks the signature, because a new CA often has the name of the old one. */
 static bool has_signed(gnutls_x509_crt_t ca, gnutls_x509_crt_t crt)
 {
     unsigned status;
-    return gnutls_x509_crt_verify(crt, &ca, 1, GNUTLS_VERIFY_DISABLE_TIME_CHECKS, &status) == 0 &&
+    return gnutls_x509_crt_check_issuer(crt, ca) &&
+           gnutls_x509_crt_verify(crt, &ca, 1, GNUTLS_VERIFY_DISABLE_TIME_CHECKS, &status) == 0 &&
            status == 0;
 }
 
-/* Returns the CA that expires last of those that have signed `crt`, or of all if `crt` is NULL.
- * There are several if a CA was renewed with the same key. Returns NULL if there is none. */
-static gnutls_x509_crt_t find_last(struct certificates authorities, gnutls_x509_crt_t crt)
+/* Returns the CA that expires last of those that have signed `crt`, or NULL. */
+static gnutls_x509_crt_t find_issuer(struct certificates authorities, gnutls_x509_crt_t crt)
 {
     gnutls_x509_crt_t last = NULL;
     for (unsigned i = 0; i < authorities.n; i++) {
         gnutls_x509_crt_t ca = authorities.items[i];
-        if (ca != crt && (crt == NULL || has_signed(ca, crt)) &&
-            (last == NULL || expiry_of(ca).end_s > expiry_of(last).end_s))
+        if (has_signed(ca, crt) && (last == NULL || end_of(ca) > end_of(last)))
             last = ca;
     }
     return last;
 }
 
-struct tls_expiry expiry_of_authorities(struct certificates authorities, struct certificates chain)
+/* Returns the next CA on the way from `ca` to its root, or NULL at the top. */
+static gnutls_x509_crt_t step_up(struct certificates authorities, gnutls_x509_crt_t ca)
 {
-    gnutls_x509_crt_t ca = NULL;
-    for (unsigned i = 0; ca == NULL && i < chain.n; i++)
-        ca = find_last(authorities, chain.items[i]);
-    if (ca == NULL)
-        ca = find_last(authorities, NULL);
+    return expiry_is_root(ca) ? NULL : find_issuer(authorities, ca);
+}
 
-    /* Go up to the root. The steps are counted, because CAs may have signed each other. */
-    struct tls_expiry first = never;
-    for (unsigned steps = 0; ca != NULL && steps < authorities.n; steps++) {
-        tls_expiry_limit(&first, expiry_of(ca));
-        ca = gnutls_x509_crt_check_issuer(ca, ca) ? NULL : find_last(authorities, ca);
+struct expiry_path expiry_find_path(struct certificates chain, struct certificates authorities)
+{
+    struct expiry_path best = {.chain = chain};
+    int64_t best_s = INT64_MIN, intermediates_s = TLS_NEVER;
+    for (unsigned i = 0; i < chain.n; i++) {
+        if (i > 0 && end_of(chain.items[i]) < intermediates_s)
+            intermediates_s = end_of(chain.items[i]);
+        gnutls_x509_crt_t ca = find_issuer(authorities, chain.items[i]);
+        if (ca == NULL)
+            continue;
+        int64_t end_s = end_of(ca) < intermediates_s ? end_of(ca) : intermediates_s;
+        if (end_s > best_s) {
+            best = (struct expiry_path){{chain.items, i + 1}, ca};
+            best_s = end_s;
+        }
+    }
+    return best;
+}
+
+static gnutls_x509_crt_t find_top(struct certificates authorities, gnutls_x509_crt_t ca)
+{
+    gnutls_x509_crt_t above;
+    for (unsigned i = 0; i < PATH_STEPS_MAX && (above = step_up(authorities, ca)) != NULL; i++)
+        ca = above;
+    return ca;
+}
+
+/* If the file lacks their root, only its name is known. */
+static bool have_same_root(struct certificates authorities, gnutls_x509_crt_t a,
+                           gnutls_x509_crt_t b)
+{
+    gnutls_datum_t x = {0}, y = {0};
+    a = find_top(authorities, a);
+    b = find_top(authorities, b);
+    if (expiry_is_root(a) || expiry_is_root(b))
+        return a == b;
+    bool same = gnutls_x509_crt_get_raw_issuer_dn(a, &x) == 0 &&
+                gnutls_x509_crt_get_raw_issuer_dn(b, &y) == 0 && x.size == y.size &&
+                memcmp(x.data, y.data, x.size) == 0;
+    gnutls_free(x.data);
+    gnutls_free(y.data);
+    return same;
+}
+
+/* Neither a root, nor a CA between the root and another CA of the file. */
+static bool is_issuing(struct certificates authorities, gnutls_x509_crt_t ca)
+{
+    if (expiry_is_root(ca))
+        return false;
+    for (unsigned i = 0; i < authorities.n; i++)
+        if (has_signed(ca, authorities.items[i]))
+            return false;
+    return true;
+}
+
+/* Returns true if `list` has a later certificate for the key of `ca`. */
+static bool is_renewed_in(struct certificates list, gnutls_x509_crt_t ca)
+{
+    unsigned char a[64], b[64];
+    for (unsigned i = 0; i < list.n; i++) {
+        size_t a_bytes = sizeof(a), b_bytes = sizeof(b);
+        if (end_of(list.items[i]) > end_of(ca) &&
+            gnutls_x509_crt_get_key_id(ca, 0, a, &a_bytes) == 0 &&
+            gnutls_x509_crt_get_key_id(list.items[i], 0, b, &b_bytes) == 0 &&
+            memcmp(a, b, a_bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Any later CA succeeds a root, because nothing shows whether a root issues certificates itself. */
+static bool has_successor(struct certificates authorities, gnutls_x509_crt_t ca)
+{
+    bool is_root = expiry_is_root(ca);
+    for (unsigned i = 0; i < authorities.n; i++) {
+        gnutls_x509_crt_t other = authorities.items[i];
+        if (end_of(other) > end_of(ca) &&
+            (is_root || (is_issuing(authorities, other) && have_same_root(authorities, ca, other))))
+            return true;
+    }
+    return is_renewed_in(authorities, ca);
+}
+
+static void count_up_to_root(struct tls_expiry *expiry, struct certificates authorities,
+                             gnutls_x509_crt_t ca, int64_t now_s)
+{
+    for (unsigned i = 0; ca != NULL && i < PATH_STEPS_MAX; i++, ca = step_up(authorities, ca))
+        count(expiry, ca, now_s);
+}
+
+struct tls_expiry expiry_of_authorities(struct certificates authorities, struct expiry_path own,
+                                        int64_t now_s)
+{
+    struct tls_expiry first = EXPIRY_NEVER;
+    count_up_to_root(&first, authorities, own.anchor, now_s);
+    for (unsigned i = 0; i < authorities.n; i++) {
+        gnutls_x509_crt_t ca = authorities.items[i];
+        if (!has_successor(authorities, ca) &&
+            !(own.anchor != NULL && is_renewed_in(own.chain, ca)))
+            count_up_to_root(&first, authorities, ca, now_s);
     }
     return first;
 }

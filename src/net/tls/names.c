@@ -60,3 +60,26 @@ bool names_has(const char *list, const char *name)
         found = strcmp(next, name) == 0;
     return found;
 }
+
+bool names_has_host(const char *list, gnutls_x509_crt_t certificate)
+{
+    char host[NAME_BYTES];
+
+    while (names_next(&list, host))
+        if (gnutls_x509_crt_check_hostname(certificate, host) != 0)
+            return true;
+    return false;
+}
+
+const char *names_objection(gnutls_x509_crt_t certificate, const char *common_names,
+                            const char *hosts)
+{
+    char cn[NAME_BYTES];
+
+    if (common_names[0] != '\0' &&
+        !(names_read_common(certificate, cn) && names_has(common_names, cn)))
+        return "its common name is not the allowed one";
+    if (hosts[0] != '\0' && !names_has_host(hosts, certificate))
+        return "it is not for the allowed host";
+    return NULL;
+}

@@ -14,3 +14,8 @@ bool names_read_common(gnutls_x509_crt_t certificate, char out[NAME_BYTES]);
 bool names_next(const char **list, char out[NAME_BYTES]);
 /* Is NAME in LIST, or all of it? */
 bool names_has(const char *list, const char *name);
+/* Is the certificate valid for one of the hosts in LIST? */
+bool names_has_host(const char *list, gnutls_x509_crt_t certificate);
+/* Returns why the certificate is not allowed, or NULL. An empty list allows all. */
+const char *names_objection(gnutls_x509_crt_t certificate, const char *common_names,
+                            const char *hosts);

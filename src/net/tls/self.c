@@ -146,7 +146,7 @@ static struct tls_expiry read_expiry(const char *dir)
     if (gnutls_load_file(path, &pem) < 0)
         return expiry;
     if (expiry_read_certificates(&chain, &pem) >= 0)
-        expiry = expiry_of_chain(chain);
+        expiry = expiry_of_all(chain, clock_wall_ns(&clock_system) / NS_PER_S);
     expiry_free_certificates(&chain);
     gnutls_free(pem.data);
     return expiry;
@@ -163,7 +163,7 @@ int tls_self_signed(const char *dir, const char *const *hosts, unsigned n_hosts,
 int tls_self_renew(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
                    struct err *e)
 {
-    if (read_expiry(dir).due_s > clock_wall_ns(&clock_system) / NS_PER_S)
+    if (read_expiry(dir).soon_s == TLS_NEVER)
         return 0;
     return make(dir, hosts, n_hosts, years, true, e);
 }

@@ -3,8 +3,9 @@
  * libmicrohttpd takes a certificate only once, and its callback cannot choose authorities. */
 #pragma once
 
+#include "base/buf.h"
 #include "base/err.h"
-#include "net/tls/tls.h"
+#include "net/tls/expiry.h"
 
 #include <gnutls/gnutls.h>
 #include <stdatomic.h>
@@ -12,17 +13,25 @@
 struct tls_set {
     atomic_uint refs;
     gnutls_certificate_credentials_t credentials;
-    bool has_authorities;
-    bool lacks_client_auth; /* a server would refuse the certificate from a client */
-    struct tls_expiry expiry[TLS_FILES]; /* the times of TLS_CERT and TLS_CA */
+    struct certificates chain;       /* as it is sent; empty without a certificate */
+    struct certificates authorities; /* empty without a CA file */
+    const struct tls_fault *listener_fault; /* see verdict_try_listener */
+    /* The key of session tickets. Each set has its own, because a client that resumes a session
+     * verifies the certificate with which that session began. */
+    gnutls_datum_t tickets;
     struct {
+        struct buf bytes;
         int fd; /* of a file without a name that holds the bytes; -1: none */
         char path[32];
         const char *origin; /* where they came from */
     } copies[TLS_FILES];
 };
 
-int set_read(struct tls_set **out, const struct tls_conf *conf, struct err *e) CP_MUST_CHECK;
+/* Reads the files of CONF. If one is wrong, E names the first and says why. Its content is then
+ * taken from BEFORE; if that is NULL, or memory is short, the result is NULL. With KEEPS_IDENTITY,
+ * the certificate and key are those of BEFORE in any case. */
+struct tls_set *set_read(const struct tls_conf *conf, const struct tls_set *before,
+                         bool keeps_identity, struct err *e);
 void set_unref(struct tls_set *s);
 /* The bytes of the file at PATH; gnutls_free them. */
 int set_read_file(const char *path, gnutls_datum_t *out, struct err *e) CP_MUST_CHECK;

@@ -59,7 +59,13 @@ struct tls_set *tls_current(struct tls *t)
 
 struct tls_set *tls_hold(struct tls *t)
 {
+    atomic_store_explicit(&t->was_held, true, memory_order_relaxed);
     return tls_current(t);
+}
+
+bool tls_was_held(struct tls *t)
+{
+    return atomic_load_explicit(&t->was_held, memory_order_relaxed);
 }
 
 void tls_let_go(struct tls_set *s)
@@ -67,90 +73,150 @@ void tls_let_go(struct tls_set *s)
     set_unref(s);
 }
 
-struct tls_expiry tls_expiry(struct tls *t, enum tls_file which)
+struct tls_verdict tls_verdict(struct tls *t, enum tls_file which)
 {
-    struct tls_set *s = tls_current(t);
-    struct tls_expiry expiry = s->expiry[which];
+    pthread_mutex_lock(&t->lock);
 
-    set_unref(s);
-    expiry.file = path_of(t, which);
-    expiry.remedy = which == TLS_CERT && t->conf.remedy != NULL ? t->conf.remedy : TLS_REMEDY;
-    return expiry;
+    struct tls_verdict v = which == TLS_CERT ? t->verdicts.cert : t->verdicts.ca;
+
+    pthread_mutex_unlock(&t->lock);
+    return v;
 }
 
-/* How near the end is: 1 for a month, 2 for a week, 3 for over. */
-static unsigned soon(int64_t left_s)
+bool tls_verdict_is_bad(const struct tls_verdict *v)
 {
-    return left_s < 0 ? 3 : left_s < 7 * DAY_S ? 2 : left_s < TLS_RENEWAL_DAYS * DAY_S ? 1 : 0;
+    return v->is_held_back || v->grade >= TLS_REFUSED;
 }
 
-static void warn_of_file(struct tls *t, enum tls_file which)
+static int64_t wall_s(void)
 {
-    struct tls_expiry expiry = tls_expiry(t, which);
-    int64_t left_s = expiry.end_s - clock_wall_ns(&clock_system) / NS_PER_S;
-    unsigned now = soon(left_s);
-
-    if (now > t->warned[which] && now == 3)
-        log_error("tls.expired", LOG_S("side", t->conf.side), LOG_S("file", expiry.file),
-                  LOG_S("do", expiry.remedy));
-    else if (now > t->warned[which])
-        log_warn("tls.expires", LOG_S("side", t->conf.side), LOG_S("file", expiry.file),
-                 LOG_I("days", left_s / DAY_S), LOG_S("do", expiry.remedy));
-    t->warned[which] = now;
+    return clock_wall_ns(&clock_system) / NS_PER_S;
 }
 
-static void warn_of_expiry(struct tls *t)
+/* How near the end is: 1 for soon, 2 for soon and within a week, 3 for over. */
+static unsigned urgency(struct tls_expiry expiry, int64_t now_s)
 {
-    warn_of_file(t, TLS_CERT);
-    if (t->conf.ca_file[0] != '\0')
-        warn_of_file(t, TLS_CA);
+    if (expiry.soon_s == TLS_NEVER)
+        return 0;
+    return expiry.soon_s < now_s ? 3 : expiry.soon_s - now_s < 7 * DAY_S ? 2 : 1;
 }
 
-static int read_now(struct tls *t, struct err *e)
+static void warn_of_expiry(struct tls *t, enum tls_file which, int64_t now_s)
 {
-    struct tls_set *fresh, *old;
+    struct tls_verdict v = tls_verdict(t, which);
+    unsigned level = urgency(v.expiry, now_s);
+
+    if (level > t->warned[which] && level == 3)
+        log_error("tls.expired", LOG_S("side", t->conf.side), LOG_S("file", v.file),
+                  LOG_S("do", v.renewal));
+    else if (level > t->warned[which])
+        log_warn("tls.expires", LOG_S("side", t->conf.side), LOG_S("file", v.file),
+                 LOG_I("days", (v.expiry.soon_s - now_s) / DAY_S), LOG_S("do", v.renewal));
+    t->warned[which] = level;
+}
+
+static void warn_of_fault(const struct tls *t, const struct tls_verdict *v)
+{
+    const char *effect = "handshakes fail";
+
+    if (v->is_held_back)
+        effect = "it is held back until the old certificate fails too, or until a restart";
+    else if (v->grade == TLS_DOUBTFUL)
+        effect = "handshakes may fail";
+    else if (!tls_verdict_is_bad(v))
+        return;
+    log_warn(v->fault->event, LOG_S("file", v->file), LOG_S("side", t->conf.side),
+             LOG_S("reason", v->fault->reason), LOG_S("effect", effect),
+             LOG_S("do", v->fault->remedy));
+}
+
+static struct verdicts judge(const struct tls *t, struct tls_set *fresh, int64_t now_s)
+{
+    if (t->conf.serves)
+        fresh->listener_fault = verdict_try_listener(fresh, t->priority);
+    return verdict_judge(fresh, &t->conf, now_s);
+}
+
+/* Replaces *FRESH, whose certificate has a fault, by a set with the old certificate and the new CA
+ * file and CRL, if that works and is better. */
+static void hold_back(const struct tls *t, struct tls_set **fresh, struct verdicts *verdicts)
+{
+    struct err told; /* by the reading of *FRESH */
+    struct tls_set *kept = set_read(&t->conf, t->set, true, &told);
+
+    if (kept == NULL)
+        return;
+
+    struct verdicts old = judge(t, kept, verdicts->from_s);
+
+    if (old.cert.grade > TLS_DOUBTFUL || old.cert.grade >= verdicts->cert.grade) {
+        set_unref(kept);
+        return;
+    }
+    old.cert.is_held_back = true;
+    old.cert.fault = verdicts->cert.fault;
+    if (verdicts->until_s < old.until_s)
+        old.until_s = verdicts->until_s;
+    set_unref(*fresh);
+    *fresh = kept;
+    *verdicts = old;
+}
+
+/* Takes over FRESH. IS_NEWS: logs its fault even if that has not changed. */
+static void put_in_use(struct tls *t, struct tls_set *fresh, bool is_news, int64_t now_s)
+{
+    struct verdicts verdicts = judge(t, fresh, now_s);
+    struct tls_set *old = t->set;
+
+    if (old != NULL && verdicts.cert.fault != NULL)
+        hold_back(t, &fresh, &verdicts);
+    if (is_news || verdicts.cert.fault != t->verdicts.cert.fault ||
+        verdicts.cert.is_held_back != t->verdicts.cert.is_held_back)
+        warn_of_fault(t, &verdicts.cert);
+    pthread_mutex_lock(&t->lock);
+    t->set = fresh;
+    t->verdicts = verdicts;
+    pthread_mutex_unlock(&t->lock);
+    set_unref(old);
+}
+
+/* IS_NEWS: a file has changed, or somebody has asked. IS_DUE: the verdicts are out of date. */
+static void read_again(struct tls *t, bool is_news, bool is_due, int64_t now_s)
+{
+    bool was_behind = t->trouble[0] != '\0' || t->verdicts.cert.is_held_back;
+    struct err e;
 
     /* Before reading: a change meanwhile is found the next time. */
     look(t, t->seen);
 
-    int rc = set_read(&fresh, &t->conf, e);
+    struct tls_set *fresh = set_read(&t->conf, t->set, false, &e);
+    bool is_other_trouble = strcmp(t->trouble, e.text) != 0;
 
-    if (rc < 0)
-        return rc;
-    /* Only a member with a CA asks its callers for a certificate. The others are set up alike. */
-    if (t->conf.calls_peers && fresh->has_authorities && fresh->lacks_client_auth)
-        log_warn("tls.no_client_auth", LOG_S("file", t->conf.cert_file),
-                 LOG_S("effect", "the other members will refuse new connections from this one"),
-                 LOG_S("do", "before you restart any member, replace the certificate with one "
-                             "whose extended key usage includes clientAuth"));
-    pthread_mutex_lock(&t->lock);
-    old = t->set;
-    t->set = fresh;
-    pthread_mutex_unlock(&t->lock);
-    if (old != NULL)
-        set_unref(old);
-    return 0;
+    memcpy(t->trouble, e.text, sizeof(t->trouble));
+    if (fresh != NULL && (is_news || is_due || is_other_trouble))
+        put_in_use(t, fresh, is_news, now_s);
+    else
+        set_unref(fresh);
+    if (e.code != 0 && (is_news || is_other_trouble))
+        log_error("tls.reload", LOG_S("side", t->conf.side), LOG_S("error", e.text),
+                  LOG_S("text", "what was read from that file before stays in use"),
+                  LOG_S("do", "correct that file"));
+    else if (e.code == 0 && !t->verdicts.cert.is_held_back && (is_news || was_behind))
+        log_info("tls.reloaded", LOG_S("side", t->conf.side),
+                 LOG_I("not_after", t->verdicts.cert.expiry.end_s));
 }
 
 void tls_refresh(struct tls *t, bool anyway)
 {
-    struct err e = {.code = 0};
+    int64_t now_s = wall_s();
+    bool is_news = anyway || has_changed(t);
+    bool is_due = now_s < t->verdicts.from_s || now_s >= t->verdicts.until_s;
 
-    /* While something is wrong it is tried each time: certificate and key are seldom replaced at
-     * once. */
-    if (anyway || t->trouble[0] != '\0' || has_changed(t)) {
-        if (read_now(t, &e) == 0) {
-            t->trouble[0] = '\0';
-            log_info("tls.reloaded", LOG_S("side", t->conf.side),
-                     LOG_I("not_after", tls_expiry(t, TLS_CERT).end_s));
-        } else if (anyway || strcmp(t->trouble, e.text) != 0) {
-            memcpy(t->trouble, e.text, sizeof(t->trouble));
-            log_error("tls.reload", LOG_S("side", t->conf.side), LOG_S("error", e.text),
-                      LOG_S("text", "the files read before stay in use"),
-                      LOG_S("do", "correct that file"));
-        }
-    }
-    warn_of_expiry(t);
+    /* A file that is wrong is tried each time, because stat does not show every remedy. */
+    if (is_news || is_due || t->trouble[0] != '\0')
+        read_again(t, is_news, is_due, now_s);
+    warn_of_expiry(t, TLS_CERT, now_s);
+    warn_of_expiry(t, TLS_CA, now_s);
 }
 
 static int set_priority(struct tls *t, struct err *e)
@@ -177,21 +243,26 @@ int tls_new(struct tls **out, const struct tls_conf *conf, struct err *e)
                                 .cipher_suites = mem_strdup(conf->cipher_suites),
                                 .min_version = mem_strdup(conf->min_version),
                                 .max_version = mem_strdup(conf->max_version),
-                                .calls_peers = conf->calls_peers,
+                                .own_hosts =
+                                    mem_strdup(conf->own_hosts != NULL ? conf->own_hosts : ""),
+                                .is_for_peers = conf->is_for_peers,
+                                .serves = conf->serves,
+                                .calls = conf->calls,
                                 .remedy = conf->remedy};
     pthread_mutex_init(&t->lock, NULL);
 
-    int rc = set_priority(t, e);
+    look(t, t->seen);
 
-    if (rc == 0 && gnutls_session_ticket_key_generate(&t->tickets) < 0)
-        rc = err_set(e, ERR_VERSION, "tls: no key for session tickets");
-    if (rc == 0)
-        rc = read_now(t, e);
-    if (rc < 0) {
+    struct tls_set *first = set_priority(t, e) == 0 ? set_read(&t->conf, NULL, false, e) : NULL;
+    int64_t now_s = wall_s();
+
+    if (first == NULL) {
         tls_free(t);
-        return rc;
+        return e->code;
     }
-    warn_of_expiry(t);
+    put_in_use(t, first, true, now_s);
+    warn_of_expiry(t, TLS_CERT, now_s);
+    warn_of_expiry(t, TLS_CA, now_s);
     *out = t;
     return 0;
 }
@@ -200,19 +271,15 @@ void tls_free(struct tls *t)
 {
     if (t == NULL)
         return;
-    if (t->set != NULL)
-        set_unref(t->set);
+    set_unref(t->set);
     if (t->priority != NULL)
         gnutls_priority_deinit(t->priority);
-    if (t->tickets.data != NULL)
-        gnutls_memset(t->tickets.data, 0, t->tickets.size);
-    gnutls_free(t->tickets.data);
     pthread_mutex_destroy(&t->lock);
 
     const char *const strings[] = {t->conf.side,         t->conf.cert_file,     t->conf.key_file,
                                    t->conf.ca_file,      t->conf.crl_file,      t->conf.allowed_cn,
                                    t->conf.allowed_host, t->conf.cipher_suites, t->conf.min_version,
-                                   t->conf.max_version};
+                                   t->conf.max_version,  t->conf.own_hosts};
 
     for (size_t i = 0; i < CP_COUNT(strings); i++)
         mem_free((void *)(uintptr_t)strings[i]);

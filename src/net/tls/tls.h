@@ -27,19 +27,44 @@ struct tls_conf {
     const char *allowed_host; /* given: and it must be for one of these hosts */
     const char *cipher_suites;             /* as --cipher-suites */
     const char *min_version, *max_version; /* "TLS1.2", "TLS1.3", or "" for any of both */
-    bool calls_peers;   /* the certificate is also shown to the members that this one calls */
+    const char *own_hosts; /* by which the other side calls us, comma-separated; NULL: unknown */
+    bool is_for_peers;     /* the other side is a member, and has the same CA file and CRL */
+    bool serves, calls;    /* the certificate is shown by a listener; to the members that we call */
     const char *remedy; /* a constant that says how to renew the certificate; NULL: TLS_REMEDY */
 };
 
-#define TLS_REMEDY       "Replace the file. No restart is needed."
-#define TLS_RENEWAL_DAYS 30
+#define TLS_REMEDY "Replace the file. No restart is needed."
+#define TLS_SOON_S (30 * INT64_C(86400))
+#define TLS_NEVER  INT64_MAX
 
-/* Of one file. The times are in seconds since 1970, and the texts last until tls_free. */
+/* In seconds since 1970, or TLS_NEVER. */
 struct tls_expiry {
-    int64_t end_s;
-    /* TLS_RENEWAL_DAYS before a certificate's end, or a third of its life if that is less. */
-    int64_t due_s;
-    const char *file, *remedy;
+    int64_t end_s; /* the first end of a certificate that counts */
+    /* The same among those that have less than TLS_SOON_S and a quarter of their life left. */
+    int64_t soon_s;
+};
+
+/* From the best to the worst. */
+enum tls_grade {
+    TLS_WORKS,
+    TLS_DOUBTFUL, /* it depends on the other side's library, or on settings that we cannot see */
+    TLS_EXPIRED,  /* the expiry of the certificate file or of the CA file shows which has */
+    TLS_REFUSED,
+    TLS_NO_HANDSHAKE, /* a listener cannot even begin one */
+};
+
+struct tls_fault {
+    const char *event, *reason, *remedy;
+};
+
+/* Of one file. The texts last until tls_free. */
+struct tls_verdict {
+    const char *file; /* "" without such a file */
+    enum tls_grade grade;
+    const struct tls_fault *fault; /* NULL for TLS_WORKS */
+    bool is_held_back; /* the fault is that of the file; the expiry is that of the one in use */
+    struct tls_expiry expiry;
+    const char *renewal; /* how to renew it */
 };
 
 /* Reads the files; the error names the one that is wrong and why. */
@@ -47,8 +72,9 @@ int tls_new(struct tls **out, const struct tls_conf *conf, struct err *e) CP_MUS
 /* After the last visit has ended. */
 void tls_free(struct tls *t);
 
-/* Reads the files again if one has changed, or in any case. What is wrong is logged once, and what
- * was there before stays in use. Warns of certificates that are about to expire. One thread. */
+/* Reads the files again if one has changed, or in any case, and keeps the verdicts up to date. Of a
+ * file that cannot be read, the content from before stays in use. So does the old certificate
+ * while it works and the new one does not. Logs each fault and expiry once. One thread. */
 void tls_refresh(struct tls *t, bool anyway);
 /* Whether a client's certificate was refused within the last seconds. Any thread. */
 bool tls_refuses_lately(struct tls *t);
@@ -61,15 +87,20 @@ void tls_let_go(struct tls_set *s);
 /* "" for what is not wanted. */
 const char *tls_path(const struct tls_set *s, enum tls_file which);
 
-/* WHICH is TLS_CERT or TLS_CA. Without such a file, `file` is "". Any thread. */
-struct tls_expiry tls_expiry(struct tls *t, enum tls_file which);
+/* Whether tls_hold was ever called. Any thread. */
+bool tls_was_held(struct tls *t);
+
+/* WHICH is TLS_CERT or TLS_CA. Any thread. */
+struct tls_verdict tls_verdict(struct tls *t, enum tls_file which);
+/* Whether somebody must replace the file, for another reason than the expiry of what is in use. */
+bool tls_verdict_is_bad(const struct tls_verdict *v);
 /* Takes each time of OTHER that is earlier. */
 void tls_expiry_limit(struct tls_expiry *expiry, struct tls_expiry other);
 
 /* What a visit asks of its owner, and tells it, while gnutls runs. */
 struct tls_visit_ops {
     ssize_t (*read)(void *ctx, void *out, size_t max); /* as recv */
-    void (*on_open)(void *ctx); /* the client is verified, also if it has resumed a session */
+    void (*on_open)(void *ctx); /* the handshake is done, and the client is verified */
     void (*on_new_key)(void *ctx);
 };
 
@@ -85,6 +116,7 @@ struct tls_visit {
     void *ctx;
     int fd;
     bool is_open;
+    bool awaits_proof; /* the client has sent its signature, and is not judged yet */
 };
 
 /* Prepares SESSION, which writes to FD, for its handshake. Returns NULL if gnutls has no memory: no
@@ -122,6 +154,7 @@ int tls_priority(char out[TLS_PRIORITY_BYTES], const struct tls_conf *conf,
 #define TLS_SELF_YEARS_MAX 100
 int tls_self_signed(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
                     struct err *e) CP_MUST_CHECK;
-/* Renews that certificate if it is due. The key stays, so the files still match after a failure. */
+/* Renews that certificate if it expires soon. The key stays, so the files still match after a
+ * failure. */
 int tls_self_renew(const char *dir, const char *const *hosts, unsigned n_hosts, unsigned years,
                    struct err *e) CP_MUST_CHECK;

@@ -1,7 +1,7 @@
 /* What the files of this folder share. */
 #pragma once
 
-#include "net/tls/set.h"
+#include "net/tls/verdict.h"
 
 #include <pthread.h>
 #include <sys/stat.h>
@@ -10,15 +10,16 @@ struct tls {
     /* Fixed after tls_new. */
     struct tls_conf conf; /* owned strings */
     gnutls_priority_t priority;
-    gnutls_datum_t tickets; /* the key of resumption tickets; gnutls derives new ones from it */
 
-    pthread_mutex_t lock;
-    struct tls_set *set; /* guarded by lock */
+    pthread_mutex_t lock; /* only tls_refresh changes these two, so it reads them without */
+    struct tls_set *set;
+    struct verdicts verdicts;
+    atomic_bool was_held;
 
     /* tls_refresh only. */
     struct stat seen[TLS_FILES]; /* of the files before they were read last */
     char trouble[ERR_TEXT_BYTES];
-    unsigned warned[TLS_FILES]; /* of the expiry: see soon() */
+    unsigned warned[TLS_FILES]; /* of the expiry: see urgency() */
 
     /* Any thread: refusals are logged at most once a second. */
     atomic_int_fast64_t refusal_s;

@@ -1,5 +1,6 @@
 /* visit: a client's connection. Its certificate is verified inside the handshake, so that nobody
  * without a good one gets to speak HTTP. */
+#include "net/tls/crl.h"
 #include "net/tls/names.h"
 #include "net/tls/tls_priv.h"
 
@@ -15,12 +16,7 @@
 
 #define VERSION_1_2        0x0303 /* in a hello */
 #define SUPPORTED_VERSIONS 43     /* the extension with which a hello offers TLS 1.3 */
-
-/* A list that should have been renewed still says who is out, and a lack of news shuts nobody out:
- * as etcd. */
-#define BEARABLE                                                                                   \
-    ((unsigned)GNUTLS_CERT_REVOCATION_DATA_SUPERSEDED |                                            \
-     (unsigned)GNUTLS_CERT_REVOCATION_DATA_ISSUED_IN_FUTURE)
+#define LENGTH_BYTES       3      /* of a length in the message Certificate */
 
 static void address_of(const struct tls_visit *v, char *out, size_t room)
 {
@@ -47,6 +43,8 @@ bool tls_refuses_lately(struct tls *t)
 {
     int64_t last_s = atomic_load_explicit(&t->refusal_s, memory_order_relaxed);
 
+    if (tls_verdict(t, TLS_CERT).grade == TLS_NO_HANDSHAKE) /* the fault is not the client's */
+        return false;
     return last_s != 0 && seconds_now() - last_s <= LATELY_S;
 }
 
@@ -95,36 +93,20 @@ static char *read_cn(gnutls_session_t session)
     return found ? mem_strdup(name) : NULL;
 }
 
-static bool has_cn(gnutls_session_t session, const char *names)
-{
-    char *cn = read_cn(session);
-    bool fits = cn != NULL && names_has(names, cn);
-
-    mem_free(cn);
-    return fits;
-}
-
 /* What a good certificate may still not be. */
 static const char *misfit(const struct tls_visit *v)
 {
     const struct tls_conf *conf = &v->tls->conf;
-    const char *why = NULL;
+    gnutls_x509_crt_t leaf;
 
-    if (conf->allowed_cn[0] != '\0' && !has_cn(v->session, conf->allowed_cn))
-        why = "its common name is not the allowed one";
-    if (conf->allowed_host[0] != '\0' && why == NULL) {
-        const char *hosts = conf->allowed_host;
-        char host[NAME_BYTES];
-        gnutls_x509_crt_t leaf;
+    if (conf->allowed_cn[0] == '\0' && conf->allowed_host[0] == '\0')
+        return NULL;
+    if (!read_leaf(v->session, &leaf))
+        return "the certificate cannot be read";
 
-        if (!read_leaf(v->session, &leaf))
-            return "the certificate cannot be read";
-        why = "it is not for the allowed host";
-        while (why != NULL && names_next(&hosts, host))
-            if (gnutls_x509_crt_check_hostname(leaf, host) != 0)
-                why = NULL;
-        gnutls_x509_crt_deinit(leaf);
-    }
+    const char *why = names_objection(leaf, conf->allowed_cn, conf->allowed_host);
+
+    gnutls_x509_crt_deinit(leaf);
     return why;
 }
 
@@ -140,7 +122,8 @@ static const char *objection(const struct tls_visit *v, char *out, size_t room)
         return "the client did not provide a certificate";
     if (rc < 0)
         return gnutls_strerror(rc);
-    if ((status & ~(BEARABLE | (unsigned)GNUTLS_CERT_INVALID)) == 0 && (status & BEARABLE) != 0)
+    if ((status & ~(CRL_OUT_OF_DATE | (unsigned)GNUTLS_CERT_INVALID)) == 0 &&
+        (status & CRL_OUT_OF_DATE) != 0)
         status = 0;
     if (status != 0) {
         gnutls_datum_t words = {.data = NULL};
@@ -155,21 +138,58 @@ static const char *objection(const struct tls_visit *v, char *out, size_t room)
     return misfit(v);
 }
 
-static bool is_welcome(const struct tls_visit *v)
-{
-    char words[256];
-    const char *why = objection(v, words, sizeof(words));
-
-    if (why != NULL)
-        tell_refusal(v, why);
-    return why == NULL;
-}
-
 /* libmicrohttpd ends a failed handshake without an alert. Returns ERROR. */
 static int refuse(const struct tls_visit *v, gnutls_alert_description_t alert, int error)
 {
     (void)gnutls_alert_send(v->session, GNUTLS_AL_FATAL, alert);
     return error;
+}
+
+static int refuse_certificate(const struct tls_visit *v, const char *why)
+{
+    tell_refusal(v, why);
+    return refuse(v, GNUTLS_A_BAD_CERTIFICATE, GNUTLS_E_CERTIFICATE_ERROR);
+}
+
+static int refuse_for_own_fault(const struct tls_visit *v)
+{
+    char why[256];
+
+    snprintf(why, sizeof(why), "the server's own certificate cannot work: %s",
+             v->set->listener_fault->reason);
+    tell_refusal(v, why);
+    return refuse(v, GNUTLS_A_HANDSHAKE_FAILURE, GNUTLS_E_INSUFFICIENT_CREDENTIALS);
+}
+
+/* Finds the client's own certificate in its message Certificate (RFC 8446, 4.4.2; RFC 5246, 7.4.2).
+ * Returns false if there is none. */
+static bool find_leaf(gnutls_session_t session, const gnutls_datum_t *msg, gnutls_datum_t *der)
+{
+    bool has_context = gnutls_protocol_get_version(session) == GNUTLS_TLS1_3 && msg->size > 0;
+    unsigned at = (has_context ? 1U + msg->data[0] : 0) + 2 * LENGTH_BYTES; /* list, first entry */
+
+    if (msg->size <= at)
+        return false;
+    der->data = msg->data + at;
+    der->size = (unsigned)(der->data[-3] << 16 | der->data[-2] << 8 | der->data[-1]);
+    return der->size <= msg->size - at;
+}
+
+/* For these faults gnutls would end the handshake by itself, and we would not learn of it. */
+static int on_certificate(const struct tls_visit *v, const gnutls_datum_t *msg)
+{
+    gnutls_datum_t der;
+    gnutls_x509_crt_t leaf;
+    const char *why = NULL;
+
+    if (!find_leaf(v->session, msg, &der) || gnutls_x509_crt_init(&leaf) < 0)
+        return 0;
+    if (gnutls_x509_crt_import(leaf, &der, GNUTLS_X509_FMT_DER) < 0)
+        why = "the certificate cannot be read; if it has extensions, its version must be 3";
+    else if (!verdict_may_sign(leaf))
+        why = "its key usage lacks digitalSignature";
+    gnutls_x509_crt_deinit(leaf);
+    return why != NULL ? refuse_certificate(v, why) : 0;
 }
 
 static int note_extension(void *offers_1_3, unsigned id, const unsigned char *data, unsigned bytes)
@@ -192,13 +212,16 @@ static bool is_too_old(const struct tls_visit *v, const gnutls_datum_t *hello)
     return !offers_1_3;
 }
 
-/* The client is judged at its last message of the handshake. gnutls's own place for that leaves out
- * resumed sessions, whose certificate may be revoked by now. */
+/* The client is judged at its last message, when it has proved that it has the key. */
 static int on_finished(struct tls_visit *v)
 {
-    if (v->set->has_authorities) {
-        if (!is_welcome(v))
-            return refuse(v, GNUTLS_A_BAD_CERTIFICATE, GNUTLS_E_CERTIFICATE_ERROR);
+    v->awaits_proof = false;
+    if (v->set->authorities.n > 0) {
+        char words[256];
+        const char *why = objection(v, words, sizeof(words));
+
+        if (why != NULL)
+            return refuse_certificate(v, why);
         v->cn = read_cn(v->session);
     }
     v->is_open = true;
@@ -215,6 +238,12 @@ static int on_message(gnutls_session_t session, unsigned type, unsigned when, un
         return 0;
     if (type == GNUTLS_HANDSHAKE_CLIENT_HELLO && when == GNUTLS_HOOK_PRE && is_too_old(v, msg))
         return refuse(v, GNUTLS_A_PROTOCOL_VERSION, GNUTLS_E_UNSUPPORTED_VERSION_PACKET);
+    if (type == GNUTLS_HANDSHAKE_CLIENT_HELLO && v->set->listener_fault != NULL)
+        return refuse_for_own_fault(v);
+    if (type == GNUTLS_HANDSHAKE_CERTIFICATE_PKT && when == GNUTLS_HOOK_PRE)
+        return on_certificate(v, msg);
+    if (type == GNUTLS_HANDSHAKE_CERTIFICATE_VERIFY)
+        v->awaits_proof = true;
     if (type == GNUTLS_HANDSHAKE_KEY_UPDATE && when == GNUTLS_HOOK_POST)
         v->ops->on_new_key(v->ctx);
     if (type == GNUTLS_HANDSHAKE_FINISHED && when == GNUTLS_HOOK_POST && !v->is_open)
@@ -253,9 +282,14 @@ struct tls_visit *tls_visit_begin(struct tls *t, gnutls_session_t session, int f
                             .ops = ops,
                             .ctx = ctx,
                             .fd = fd};
-    /* The credentials last: without them the session cannot finish a handshake. */
+
+    bool asks = v->set->authorities.n > 0;
+
+    /* A client with a certificate gets no ticket, because a resumed session would still hold that
+     * certificate after its renewal. The credentials come last: without them the session cannot
+     * finish a handshake. */
     if (gnutls_priority_set(session, t->priority) < 0 ||
-        gnutls_session_ticket_enable_server(session, &t->tickets) < 0 ||
+        (!asks && gnutls_session_ticket_enable_server(session, &v->set->tickets) < 0) ||
         gnutls_credentials_set(session, GNUTLS_CRD_CERTIFICATE, v->set->credentials) < 0) {
         tls_visit_end(v);
         return NULL;
@@ -266,7 +300,7 @@ struct tls_visit *tls_visit_begin(struct tls *t, gnutls_session_t session, int f
     gnutls_transport_set_ptr2(session, ctx, writer);
     gnutls_transport_set_pull_function(session, ops->read);
     gnutls_handshake_set_hook_function(session, GNUTLS_HANDSHAKE_ANY, GNUTLS_HOOK_BOTH, on_message);
-    if (v->set->has_authorities) /* not "require": a client that has none is to be logged */
+    if (asks) /* not "require": a client that has none is to be logged */
         gnutls_certificate_server_set_request(session, GNUTLS_CERT_REQUEST);
     return v;
 }
@@ -275,6 +309,8 @@ void tls_visit_end(struct tls_visit *v)
 {
     if (v == NULL)
         return;
+    if (v->awaits_proof)
+        tell_refusal(v, "the client did not prove that it has the key of its certificate");
     set_unref(v->set);
     mem_free(v->cn);
     mem_free(v);

@@ -172,7 +172,7 @@ static int could_start(const struct options *o, const struct activated *given, s
 {
     const struct activated none = {.n = 0};
     struct listeners trial = {.clients.n = 0};
-    int rv = preflight(o, e);
+    int rv = preflight(o, NULL, e);
     if (rv != 0 || given->n > 0)
         return rv;
     rv = listeners_open(&trial, o, &none, e);

@@ -2,7 +2,6 @@
  * clients do. Its api never writes or watches, so it needs no turns of the engine. */
 #include "server/serve/metrics.h"
 
-#include "base/clock.h"
 #include "base/descriptors.h"
 #include "base/metric.h"
 #include "base/proto/url.h"
@@ -11,27 +10,35 @@
 
 #define CONNECTIONS_MAX 64
 #define DRAIN_MS        100
+#define EXPIRY_METRIC   "copse_tls_certificate_expiry_timestamp_seconds"
 
-static void add_expiry(const struct secure *s, struct buf *out)
+static void add_expiry(struct tls *serving, struct tls *calling, const char *side, struct buf *out)
 {
-    static const char name[] = "copse_tls_certificate_expiry_timestamp_seconds";
-    if (s->clients == NULL && s->peers == NULL)
+    struct tls_expiry first = {TLS_NEVER, TLS_NEVER};
+    if (serving != NULL)
+        first = tls_verdict(serving, TLS_CERT).expiry;
+    if (calling != NULL)
+        tls_expiry_limit(&first, tls_verdict(calling, TLS_CERT).expiry);
+    if (first.end_s != TLS_NEVER)
+        metric_u64(out, EXPIRY_METRIC, side, (uint64_t)first.end_s);
+}
+
+static void add_expiries(const struct secure *s, struct buf *out)
+{
+    if (!secure_has_files(s))
         return;
-    metric_head(out, name, "gauge",
-                "When the first certificate in the file of a side expires, since 1970.");
-    if (s->clients != NULL)
-        metric_u64(out, name, "side=\"client\"", (uint64_t)tls_expiry(s->clients, TLS_CERT).end_s);
-    if (s->peers != NULL)
-        metric_u64(out, name, "side=\"peer\"", (uint64_t)tls_expiry(s->peers, TLS_CERT).end_s);
+    metric_head(out, EXPIRY_METRIC, "gauge",
+                "When the first certificate in the files of a side expires, since 1970.");
+    add_expiry(s->clients, s->proxy_calls, "side=\"client\"", out);
+    add_expiry(s->peers, s->calls, "side=\"peer\"", out);
 }
 
 static void add_renewals(const struct secure *s, struct buf *out)
 {
     static const char name[] = "copse_tls_renewal_due";
-    struct secure_expiries list = secure_expiries(s);
-    int64_t now_s = clock_wall_ns(&clock_system) / NS_PER_S;
+    struct secure_verdicts list = secure_verdicts(s);
     metric_head(out, name, "gauge",
-                "1 if a certificate or CA in this file has expired, or will soon.");
+                "1 if a certificate or CA in this file expires soon, or cannot work.");
     if (list.n == 0)
         metric_u64(out, name, NULL, 0);
     for (unsigned i = 0; i < list.n; i++) {
@@ -39,7 +46,8 @@ static void add_renewals(const struct secure *s, struct buf *out)
         buf_lit(&label, "file=\"");
         url_escape_path(&label, span_of(list.files[i].file)); /* a label cannot hold all bytes */
         buf_char(&label, '"');
-        metric_u64(out, name, buf_cstr(&label), now_s >= list.files[i].due_s);
+        metric_u64(out, name, buf_cstr(&label),
+                   list.files[i].expiry.soon_s != TLS_NEVER || tls_verdict_is_bad(&list.files[i]));
         buf_fini(&label);
     }
 }
@@ -49,7 +57,7 @@ void metrics_add_process(void *secure, struct buf *out)
     metric_head(out, "copse_build_info", "gauge", "The version of copse that runs.");
     metric_u64(out, "copse_build_info", "version=\"" COPSE_VERSION "\"", 1);
     process_metrics(out);
-    add_expiry(secure, out);
+    add_expiries(secure, out);
     add_renewals(secure, out);
 }
 

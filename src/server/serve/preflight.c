@@ -68,7 +68,7 @@ static int check_logs(const struct options *o, struct err *e)
     return rv == 0 ? check_log("audit-log", o->audit_log, e) : rv;
 }
 
-int preflight(const struct options *o, struct err *e)
+int preflight(const struct options *o, struct err *dead_listener, struct err *e)
 {
     int rv = check_logs(o, e);
     if (rv == 0)
@@ -80,6 +80,6 @@ int preflight(const struct options *o, struct err *e)
     if (rv == 0)
         rv = etcd_dir_refuse_log(o->wal_dir, e);
     if (rv == 0)
-        rv = secure_check(o, e);
+        rv = secure_check(o, dead_listener, e);
     return rv == 0 ? listeners_check(o, e) : rv;
 }

@@ -3,5 +3,5 @@
 
 #include "server/serve/options.h"
 
-/* O is checked by itself. The errors are those of the start. */
-int preflight(const struct options *o, struct err *e) CP_MUST_CHECK;
+/* O is checked by itself. The errors are those of the start. DEAD_LISTENER: see secure_check. */
+int preflight(const struct options *o, struct err *dead_listener, struct err *e) CP_MUST_CHECK;

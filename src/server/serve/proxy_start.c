@@ -12,7 +12,8 @@ static struct peer_trust trust_of_clients(const struct options *o, const struct 
     const struct options_tls *t = &o->client_tls;
     if (t->cert_file[0] == '\0' && t->ca_file[0] == '\0' && !t->auto_tls)
         return s->trust;
-    return (struct peer_trust){.tls = t->cert_file[0] != '\0' ? s->clients : NULL,
+    bool shares_listener = t->cert_file[0] != '\0' && s->clients != NULL;
+    return (struct peer_trust){.tls = shares_listener ? s->clients : s->proxy_calls,
                                .cert_file = t->cert_file,
                                .key_file = t->key_file,
                                .ca_file = t->ca_file,

@@ -124,7 +124,7 @@ uint64_t resources_measure(struct resources *r, struct engine *engine, const str
     uint64_t resident_bytes = measure_memory(r, &figures);
     engine_measured(engine, resident_bytes > 0 ? resident_bytes : REPORT_UNKNOWN,
                     num_min(disk_free_bytes(dir->wal), disk_free_bytes(dir->snap)),
-                    secure_first_expiry(secure).end_s);
+                    secure_reported_end_s(secure));
     if (clock_mono_ms() >= r->files_ms) {
         r->files_ms = clock_mono_ms() + FILES_MS;
         engine_check_files(engine);

@@ -1,6 +1,7 @@
 #include "server/serve/secure.h"
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "storage/disk/advice.h"
@@ -61,10 +62,12 @@ static char *fixture(const struct options *o, const char *name, const char *file
     return path;
 }
 
-static int open_side(struct tls **out, const struct options *o, const struct options_tls *t,
-                     const char *name, const char *cert, const char *key, struct err *e)
+/* The settings of T, with the certificate CERT, for no use yet. */
+static struct tls_conf conf_of(const struct options *o, const struct options_tls *t,
+                               const char *cert, const char *key)
 {
-    struct tls_conf conf = {.side = name,
+    bool for_peers = t == &o->peer_tls;
+    struct tls_conf conf = {.side = for_peers ? "peer" : "client",
                             .cert_file = cert,
                             .key_file = key,
                             .ca_file = t->ca_file,
@@ -73,15 +76,25 @@ static int open_side(struct tls **out, const struct options *o, const struct opt
                             .allowed_host = t->allowed_host,
                             .cipher_suites = o->cipher_suites,
                             .min_version = o->tls_min_version,
-                            .max_version = o->tls_max_version};
-    bool for_peers = t == &o->peer_tls;
-    conf.calls_peers = for_peers && (t->client_cert_file[0] == '\0' || cert == t->client_cert_file);
+                            .max_version = o->tls_max_version,
+                            .is_for_peers = for_peers};
     if (cert != t->cert_file && cert != t->client_cert_file) /* it was made here */
         conf.remedy = renews_itself(o, for_peers)
                           ? "Restart the member, which then renews this certificate."
                           : "Delete the file and restart the server, which then makes a new one. "
                             "Give that to all who trust the old one.";
-    if (tls_new(out, &conf, e) == 0)
+    return conf;
+}
+
+static bool is_proxy(const struct options *o)
+{
+    return o->listen_peer.n == 0;
+}
+
+static int open_side(struct tls **out, const struct options *o, const struct tls_conf *conf,
+                     struct err *e)
+{
+    if (tls_new(out, conf, e) == 0)
         return 0;
     if (e->code == -EACCES) {
         char cure[ERR_TEXT_BYTES];
@@ -92,8 +105,19 @@ static int open_side(struct tls **out, const struct options *o, const struct opt
         err_add(e, cure);
     }
     /* The https URL is why these files are needed. */
-    return for_peers ? OPTIONS_BLAME(o, listen_peer_urls, e)
-                     : OPTIONS_BLAME(o, listen_client_urls, e);
+    return conf->is_for_peers ? OPTIONS_BLAME(o, listen_peer_urls, e)
+                              : OPTIONS_BLAME(o, listen_client_urls, e);
+}
+
+/* For files that no listener needs. A server starts without them, and each call then tries them. */
+static void open_for_calls(struct tls **out, struct tls_conf conf)
+{
+    struct err e;
+    conf.calls = true;
+    if ((conf.cert_file[0] != '\0' || conf.ca_file[0] != '\0') && tls_new(out, &conf, &e) != 0)
+        log_warn("tls.unreadable", LOG_S("side", conf.side), LOG_S("error", e.text),
+                 LOG_S("effect", "calls to https URLs may fail, and nothing warns of an expiry"),
+                 LOG_S("do", "correct that file or remove its setting, and restart"));
 }
 
 static int make_side(const struct options *o, const struct url_list *urls, const char *name,
@@ -107,20 +131,27 @@ static int make_side(const struct options *o, const struct url_list *urls, const
     return rv;
 }
 
-static int start_clients(struct secure *s, const struct options *o, struct err *e)
+/* With MAKES false, a listener whose certificate would be made here is left out. */
+static int start_clients(struct secure *s, const struct options *o, bool makes, struct err *e)
 {
     const struct options_tls *t = &o->client_tls;
+    struct tls_conf given = conf_of(o, t, t->cert_file, t->key_file), conf = given;
+    bool listens = has_https(&o->listen_client), is_given = t->cert_file[0] != '\0';
     char *cert = NULL, *key = NULL;
     int rv = 0;
-    if (!has_https(&o->listen_client))
-        return 0;
-    if (t->cert_file[0] == '\0')
+    if (listens && !is_given && makes) {
         rv = make_side(o, &o->listen_client, "client", &cert, &key, e);
-    if (rv == 0)
-        rv = open_side(&s->clients, o, t, "client", cert != NULL ? cert : t->cert_file,
-                       key != NULL ? key : t->key_file, e);
+        conf = conf_of(o, t, cert, key);
+    }
+    conf.serves = true;
+    conf.calls = is_proxy(o) && is_given;
+    if (rv == 0 && listens && conf.cert_file[0] != '\0')
+        rv = open_side(&s->clients, o, &conf, e);
     mem_free(cert);
     mem_free(key);
+    given.crl_file = ""; /* it is for the clients of a listener */
+    if (rv == 0 && is_proxy(o) && !(listens && is_given))
+        open_for_calls(&s->proxy_calls, given);
     return rv;
 }
 
@@ -139,104 +170,143 @@ struct peer_trust secure_trust(const struct options *o)
                                    t->auto_tls && t->cert_file[0] == '\0' && t->ca_file[0] == '\0'};
 }
 
+static int open_peer_listener(struct secure *s, const struct options *o, struct tls_conf conf,
+                              struct err *e)
+{
+    struct buf hosts = {0};
+    if (OPTIONS_GIVEN(o, initial_advertise_peer_urls) && !s->trust.anybody)
+        for (unsigned i = 0; i < o->advertise_peer.n; i++)
+            if (o->advertise_peer.tls[i])
+                buf_printf(&hosts, "%s%s", hosts.len > 0 ? "," : "", o->advertise_peer.host[i]);
+    conf.own_hosts = buf_cstr(&hosts);
+    conf.serves = true;
+    conf.calls = o->peer_tls.client_cert_file[0] == '\0';
+    int rv = open_side(&s->peers, o, &conf, e);
+    buf_fini(&hosts);
+    return rv;
+}
+
 /* Calls to peers take certificates whatever this member listens on. */
-static int start_peers(struct secure *s, const struct options *o, struct err *e)
+static int start_peers(struct secure *s, const struct options *o, bool makes, struct err *e)
 {
     const struct options_tls *t = &o->peer_tls;
-    const char *cert = t->cert_file, *key = t->key_file;
+    struct tls_conf conf = conf_of(o, t, t->cert_file, t->key_file);
+    bool listens = has_https(&o->listen_peer);
     int rv = 0;
     s->trust = secure_trust(o);
-    if (t->auto_tls && cert[0] == '\0') {
+    if (t->auto_tls && t->cert_file[0] == '\0' && makes) {
         rv = make_side(o, &o->listen_peer, "peer", &s->own_cert, &s->own_key, e);
-        cert = s->own_cert;
-        key = s->own_key;
+        conf = conf_of(o, t, s->own_cert, s->own_key);
     }
-    if (rv == 0 && has_https(&o->listen_peer))
-        rv = open_side(&s->peers, o, t, "peer", cert, key, e);
-    if (rv == 0 && t->client_cert_file[0] != '\0')
-        rv = open_side(&s->calls, o, t, "peer", t->client_cert_file, t->client_key_file, e);
-    if (s->calls == NULL) {
-        s->trust.cert_file = cert;
-        s->trust.key_file = key;
+    if (rv == 0 && listens && conf.cert_file[0] != '\0')
+        rv = open_peer_listener(s, o, conf, e);
+    if (t->client_cert_file[0] != '\0') {
+        conf = conf_of(o, t, t->client_cert_file, t->client_key_file);
+        conf.calls = true;
+        rv = rv == 0 ? open_side(&s->calls, o, &conf, e) : rv;
+    } else if (rv == 0 && !listens && !s->trust.anybody) {
+        open_for_calls(&s->calls, conf);
+        s->may_never_call = !is_proxy(o);
     }
+    s->trust.cert_file = conf.cert_file;
+    s->trust.key_file = conf.key_file;
     s->trust.tls = s->calls != NULL ? s->calls : s->peers;
     return rv;
 }
 
 int secure_start(struct secure *s, const struct options *o, struct err *e)
 {
-    options_warn_tls(o, o->listen_peer.n == 0); /* only a proxy has no peer URL */
-    int rv = start_clients(s, o, e);
-    return rv == 0 ? start_peers(s, o, e) : rv;
+    options_warn_tls(o, is_proxy(o));
+    int rv = start_clients(s, o, true, e);
+    return rv == 0 ? start_peers(s, o, true, e) : rv;
 }
 
-static int check_side(const struct options *o, const struct options_tls *t, const char *name,
-                      const char *cert, const char *key, struct err *e)
+int secure_check(const struct options *o, struct err *dead_listener, struct err *e)
 {
-    struct tls *tls = NULL;
-    int rv = cert[0] != '\0' ? open_side(&tls, o, t, name, cert, key, e) : 0;
-    tls_free(tls);
+    struct secure s = {0};
+    struct options view = *o;
+    if (strcmp(o->proxy, "off") != 0)
+        view.listen_peer.n = 0;
+    int rv = start_clients(&s, &view, false, e);
+    if (rv == 0)
+        rv = start_peers(&s, &view, false, e);
+    struct tls_verdict worst = secure_most_urgent(&s);
+    if (worst.grade == TLS_NO_HANDSHAKE)
+        (void)err_set(dead_listener, ERR_MALFORMED,
+                      "%s: no TLS handshake could succeed, because %s. %s", worst.file,
+                      worst.fault->reason, worst.fault->remedy);
+    secure_stop(&s);
     return rv;
-}
-
-int secure_check(const struct options *o, struct err *e)
-{
-    const struct options_tls *c = &o->client_tls, *p = &o->peer_tls;
-    int rv =
-        has_https(&o->listen_client) ? check_side(o, c, "client", c->cert_file, c->key_file, e) : 0;
-    if (rv == 0 && has_https(&o->listen_peer))
-        rv = check_side(o, p, "peer", p->cert_file, p->key_file, e);
-    return rv == 0 ? check_side(o, p, "peer", p->client_cert_file, p->client_key_file, e) : rv;
 }
 
 bool secure_has_files(const struct secure *s)
 {
-    return s->clients != NULL || s->peers != NULL || s->calls != NULL;
+    return s->clients != NULL || s->peers != NULL || s->calls != NULL || s->proxy_calls != NULL;
 }
 
-static void add_expiry(struct secure_expiries *list, struct tls_expiry expiry)
+static bool is_worse(const struct tls_verdict *a, const struct tls_verdict *b)
 {
-    for (unsigned i = 0; i < list->n; i++) {
-        if (strcmp(list->files[i].file, expiry.file) == 0) {
-            tls_expiry_limit(&list->files[i], expiry);
+    return tls_verdict_is_bad(a) && (!tls_verdict_is_bad(b) || a->grade > b->grade);
+}
+
+static void add_verdict(struct secure_verdicts *list, struct tls_verdict v)
+{
+    for (struct tls_verdict *same = list->files; same < list->files + list->n; same++) {
+        if (strcmp(same->file, v.file) == 0) {
+            tls_expiry_limit(&v.expiry, same->expiry);
+            same->expiry = v.expiry;
+            if (is_worse(&v, same))
+                *same = v;
             return;
         }
     }
-    if (expiry.file[0] != '\0')
-        list->files[list->n++] = expiry;
+    if (v.file[0] != '\0')
+        list->files[list->n++] = v;
 }
 
-struct secure_expiries secure_expiries(const struct secure *s)
+struct secure_verdicts secure_verdicts(const struct secure *s)
 {
-    struct tls *const all[] = {s->clients, s->peers, s->calls};
-    struct secure_expiries list = {0};
+    bool is_unused = s->may_never_call && s->calls != NULL && !tls_was_held(s->calls);
+    struct tls *const all[] = {s->clients, s->peers, is_unused ? NULL : s->calls, s->proxy_calls};
+    struct secure_verdicts list = {0};
     for (size_t i = 0; i < CP_COUNT(all); i++) {
         if (all[i] != NULL) {
-            add_expiry(&list, tls_expiry(all[i], TLS_CERT));
-            add_expiry(&list, tls_expiry(all[i], TLS_CA));
+            add_verdict(&list, tls_verdict(all[i], TLS_CERT));
+            add_verdict(&list, tls_verdict(all[i], TLS_CA));
         }
     }
     return list;
 }
 
-struct tls_expiry secure_first_expiry(const struct secure *s)
+struct tls_verdict secure_most_urgent(const struct secure *s)
 {
-    struct secure_expiries list = secure_expiries(s);
-    struct tls_expiry first = list.files[0];
-    for (unsigned i = 1; i < list.n; i++)
-        if (list.files[i].end_s < first.end_s)
-            first = list.files[i];
+    struct secure_verdicts list = secure_verdicts(s);
+    struct tls_verdict first = {.expiry = {TLS_NEVER, TLS_NEVER}};
+    for (const struct tls_verdict *v = list.files; v < list.files + list.n; v++)
+        if (is_worse(v, &first) ||
+            (!tls_verdict_is_bad(&first) && v->expiry.soon_s < first.expiry.soon_s))
+            first = *v;
     return first;
+}
+
+int64_t secure_reported_end_s(const struct secure *s)
+{
+    struct secure_verdicts list = secure_verdicts(s);
+    struct tls_expiry first = {TLS_NEVER, TLS_NEVER};
+    for (unsigned i = 0; i < list.n; i++)
+        tls_expiry_limit(&first, list.files[i].expiry);
+    if (first.soon_s != TLS_NEVER)
+        return first.soon_s;
+    bool is_far = first.end_s >= clock_wall_ns(&clock_system) / NS_PER_S + TLS_SOON_S;
+    return is_far && first.end_s != TLS_NEVER ? first.end_s : 0;
 }
 
 void secure_refresh(const struct secure *s, bool anyway)
 {
-    if (s->clients != NULL)
-        tls_refresh(s->clients, anyway);
-    if (s->peers != NULL)
-        tls_refresh(s->peers, anyway);
-    if (s->calls != NULL)
-        tls_refresh(s->calls, anyway);
+    struct tls *const all[] = {s->clients, s->peers, s->calls, s->proxy_calls};
+    for (size_t i = 0; i < CP_COUNT(all); i++)
+        if (all[i] != NULL)
+            tls_refresh(all[i], anyway);
 }
 
 void secure_stop(struct secure *s)
@@ -244,6 +314,7 @@ void secure_stop(struct secure *s)
     tls_free(s->clients);
     tls_free(s->peers);
     tls_free(s->calls);
+    tls_free(s->proxy_calls);
     mem_free(s->own_cert);
     mem_free(s->own_key);
     *s = (struct secure){0};

@@ -133,8 +133,13 @@ static void warn_of_new_address(struct server *s)
 
 static struct api_certificate first_certificate(const void *secure)
 {
-    struct tls_expiry first = secure_first_expiry(secure);
-    return (struct api_certificate){first.end_s, first.file, first.remedy};
+    struct tls_verdict v = secure_most_urgent(secure);
+    if (tls_verdict_is_bad(&v))
+        return (struct api_certificate){.file = v.file,
+                                        .fault = v.fault->reason,
+                                        .is_held_back = v.is_held_back,
+                                        .remedy = v.fault->remedy};
+    return (struct api_certificate){.end_s = v.expiry.soon_s, .file = v.file, .remedy = v.renewal};
 }
 
 /* The memory for the bodies that a proxy keeps. It also bounds a listing that is sent whole. */
@@ -561,7 +566,8 @@ static int run(struct server *s, int argc, char **argv, struct err *e)
     return rv;
 }
 
-/* Prints the settings as they were given, if a server would start with them. */
+/* Prints the settings as they were given, if a server would start with them. It fails after that
+ * if that server could complete no handshake. */
 static int print_config(struct options *o, struct err *e)
 {
     char *text = NULL;
@@ -571,14 +577,18 @@ static int print_config(struct options *o, struct err *e)
     options_print(o, f);
     CP_ASSERT(fclose(f) == 0);
     struct resources resources;
+    struct err dead_listener = {.code = 0};
     options_warn_of_sources(o);
     int rv = options_check(o, e);
     if (rv == 0)
         rv = resources_start(&resources, o, e);
     if (rv == 0)
-        rv = preflight(o, e);
-    if (rv == 0)
+        rv = preflight(o, &dead_listener, e);
+    if (rv == 0) {
         fputs(text, stdout);
+        *e = dead_listener;
+        rv = e->code;
+    }
     free(text);
     return rv;
 }

@@ -379,7 +379,7 @@ def test_revoked_later():
                 assert head_of(conn)[0] == 200
                 sessions.append(conn.session)
             with s.tls(c, sessions[-1]) as conn:
-                assert conn.session_reused
+                assert not conn.session_reused  # it would keep the certificate beyond its renewal
         # Revoked, it gets in neither anew nor by taking up an old session.
         done = subprocess.run(["openssl", "ca", "-config", "dev-certs.conf", "-cert", "ca.pem", "-keyfile", "ca-key.pem",
                                "-revoke", "later.pem"], cwd=os.path.join(here, "others"), stdin=subprocess.DEVNULL,
@@ -429,9 +429,10 @@ def test_certificate_of_its_own():
 
 
 def test_expiry_is_told():
-    for authority, name, event in (("soon", "server", "tls.expires"), ("ours", "expired", "tls.expired")):
+    """But not that of a new certificate with a short life. alerts/certificates.py tests the warnings before the end."""
+    for authority, name, is_told in (("soon", "server", False), ("ours", "expired", True)):
         with TlsServer(server=certs(name, authority)) as s:
-            assert s.lines(event), s.lines("server.serving")
+            assert not s.lines("tls.expires") and bool(s.lines("tls.expired")) == is_told, s.lines("warn")
 
 
 def test_starts_that_are_refused():

@@ -16,7 +16,7 @@ int gnutls_session_ticket_enable_server(gnutls_session_t session, const gnutls_d
 /* The address sanitizer sees whether the files are released. */
 TEST(a_visit_that_cannot_begin_leaves_nothing)
 {
-    struct tls *tls = own_tls(true);
+    struct tls *tls = own_tls(false);
     gnutls_session_t session;
 
     ck_assert_int_eq(gnutls_init(&session, GNUTLS_SERVER), 0);
