@@ -25,6 +25,9 @@ static const struct opt_def get_defs[] = {
      .kind = OPT_TIME,
      .value_name = "time",
      .text = "wait this long for the key to exist, and for a server"},
+    {.name = "default",
+     .kind = OPT_TEXT,
+     .text = "print this value if the key is missing; an outage is still an error"},
 };
 static const struct opt_def set_defs[] = {
     KEY_TTL,
@@ -104,9 +107,10 @@ static const struct opt_def mkdir_defs[] = {
 const struct ctl_command keys_commands[] = {
     {"get", "print the value of a key", "<key>",
      "Prints the latest value. If no majority of the members can confirm it, prints one\n"
-     "   member's copy with a warning. The exit status is 4 if the key does not exist.",
+     "   member's copy with a warning. Exit status 4 can mean a missing key, but also an\n"
+     "   outage, a wrong password or a missing permission. So use --default, not || echo.",
      DEFS(get_defs), READS_KEY, .run = get_run,
-     .examples = {"get /motd", "get --raw /logo >logo.png"}},
+     .examples = {"get --default 80 /app/port", "get --raw /logo >logo.png"}},
     {"set", "set the value of a key", "<key> <value>",
      "Creates the key and its directories if necessary. Without <value>, reads up to 10 MiB\n"
      "   from standard input. If a value could be the name of an option, such as --ttl, put --\n"

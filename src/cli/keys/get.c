@@ -7,6 +7,7 @@
 #include "cli/keys/commands.h"
 #include "cli/keys/key_read.h"
 #include "client/common/advice.h"
+#include "client/common/fetch_tree.h"
 #include "client/common/key_request.h"
 #include "client/common/print.h"
 
@@ -44,6 +45,31 @@ static int try_read(struct session *s, const struct opts *o, const char *key, st
         print_out(&reply.body);
     http_reply_fini(&reply);
     return rc;
+}
+
+/* As try_read, but a missing key has the value of --default, and no indexes. */
+static int read_or_default(struct session *s, const struct opts *o, const char *key, struct span at,
+                           struct event_reply *out, struct fail *f)
+{
+    const char *value = opts_get(o, "default")->text;
+    int rc = try_read(s, o, key, at, out, f);
+
+    if (value == NULL || !fail_is_missing(f))
+        return rc;
+    if (opts_flag(o, "raw")) {
+        fputs(value, stdout);
+        return 0;
+    }
+
+    struct buf path = {0};
+    json_t *node = json_object();
+
+    fetch_tree_clean_key(key, &path);
+    json_object_set_new(node, "key", json_string_nocheck(buf_cstr(&path)));
+    json_object_set_new(node, "value", json_string_nocheck(value));
+    *out = (struct event_reply){.root = node, .action = "get", .node = node, .index = f->index};
+    buf_fini(&path);
+    return 0;
 }
 
 /* ---- get --wait ---- */
@@ -132,7 +158,7 @@ static enum exit_status read_key_waiting(struct session *s, const struct opts *o
     s->client.limit_ns = 0;
     status = session_open_with_fallback(s);
     session_start_clock(s);
-    return status == EXIT_FINE ? key_read(s, o, o->args[0], try_read, out) : status;
+    return status == EXIT_FINE ? key_read(s, o, o->args[0], read_or_default, out) : status;
 }
 
 /* ---- the command ---- */
@@ -146,7 +172,7 @@ enum exit_status get_run(struct session *s, const struct opts *o)
     if (opts_int(o, "wait") > 0)
         status = read_key_waiting(s, o, &e);
     else if ((status = key_begin(s, o, &key)) == EXIT_FINE)
-        status = key_read(s, o, key, try_read, &e);
+        status = key_read(s, o, key, read_or_default, &e);
     if (status != EXIT_FINE || opts_flag(o, "raw")) {
         event_reply_fini(&e);
         return status;

@@ -71,7 +71,8 @@ static bool may_read_again(struct session *s, int rc)
 }
 
 /* An old value with a warning is more useful during an outage than none. A timeout does not prove
- * that the majority is lost, so the quorum read is then tried once more. */
+ * that the majority is lost, so the quorum read is then tried once more. With --default, one
+ * member's copy will not do, because it may lack a key that exists. */
 static int read_latest(struct session *s, const struct opts *o, const char *key,
                        struct http_reply *reply, struct fail *f)
 {
@@ -79,7 +80,7 @@ static int read_latest(struct session *s, const struct opts *o, const char *key,
 
     if (f->cause == FAIL_SILENT && may_read_again(s, rc))
         rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
-    if (!may_read_again(s, rc))
+    if (opts_get(o, "default")->set || !may_read_again(s, rc))
         return rc;
 
     const char *why = f->cause == FAIL_SILENT ? "the members were too slow to confirm this"
@@ -104,7 +105,7 @@ static bool says_how_fresh(const struct opts *o)
 int key_read_send(struct session *s, const struct opts *o, const char *key, struct span at,
                   struct http_reply *reply, struct fail *f)
 {
-    if (session_is_etcdctl(s) || says_how_fresh(o))
+    if (says_how_fresh(o) || (session_is_etcdctl(s) && !opts_get(o, "default")->set))
         return send_read(s, o, key, at, READ_AS_ASKED, reply, f);
     return read_latest(s, o, key, reply, f);
 }

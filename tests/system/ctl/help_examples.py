@@ -44,7 +44,7 @@ ROLE = "copse role add deploy; copse role grant --path '/app/*' --rw deploy"
 ALICE = ROLE + "; copse user add --generate --read /news alice"
 DATA = KEYS + '; mkdir -p var/lib; ln -s "$DATA" var/lib/copse'
 SCENES = {
-    "get": (KEYS + r"; printf '\211PNG' | tee sent | copse set /logo", "grep -x hello out", "cmp sent logo.png"),
+    "get": (KEYS + r"; printf '\211PNG' | tee sent | copse set /logo", "grep -x 80 out", "cmp sent logo.png"),
     "set": ("echo text >motd.txt", "has /motd 'hello world'", "has /motd text; expires /motd"),
     "ls": (KEYS, "grep -x /app/port out", "grep '/app/port.*80' out"),
     "rm": (KEYS, "lacks /motd", "lacks /app"),
