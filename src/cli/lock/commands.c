@@ -10,6 +10,10 @@ static const struct opt_def lock_defs[] = {
      .kind = OPT_TIME,
      .value_name = "time",
      .text = "give up after this time, with exit status 75 (default: wait forever)"},
+    {.name = "at-least",
+     .kind = OPT_TIME,
+     .value_name = "time",
+     .text = "if the command succeeds, the key stays until this long after it was taken"},
     {.name = "value", .kind = OPT_TEXT, .text = "value of the key, for others to read"},
 };
 
@@ -18,8 +22,10 @@ const struct ctl_command lock_commands[] = {
      "Waits until <key> does not exist, creates it, and runs the command. Removes the key\n"
      "   when the command exits. If the lock is lost, stops the command and exits with status\n"
      "   76. The command gets COPSE_FENCE, so that its writes with copse succeed only while\n"
-     "   the lock is held.",
+     "   the lock is held. For a cron job, give --wait 0, and also --at-least, or a host that\n"
+     "   starts late repeats the job. That time must be shorter than the job's interval.",
      DEFS(lock_defs), .takes = SIZE_MAX, .run = lock_run,
-     .examples = {"lock /locks/db -- ./migrate", "lock --wait 0 /locks/report -- ./send-report"}},
+     .examples = {"lock /locks/db -- ./migrate",
+                  "lock --wait 0 --at-least 5m /locks/report -- ./send-report"}},
     {0},
 };

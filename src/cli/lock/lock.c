@@ -110,38 +110,49 @@ static enum exit_status end_as(int status)
     program_die_of(WTERMSIG(status));
 }
 
-/* Whether the lock was held to the end. */
-static bool give_back(struct session *s, struct lease *l, bool lost)
+/* Ends the lock. Its key stays until `until_ns`, unless that time has passed. Returns whether the
+ * lock was held to the end. */
+static bool give_back(struct session *s, const struct opts *o, struct lease *l, uint64_t until_ns,
+                      bool lost)
 {
     struct fail f = {0};
+    int64_t timeout_ns = opts_int(s->global, "total-timeout");
     int64_t retry_s = l->ttl_s < GIVE_BACK_MAX_S ? l->ttl_s : GIVE_BACK_MAX_S;
-    int rc = lease_give_back(l, opts_int(s->global, "total-timeout"), lost ? 0 : retry_s, &f);
+    bool stays = !lost && lease_clock_ns() < until_ns;
+    int rc = stays ? lease_leave_key(l, opts_text(o, "value"), until_ns, timeout_ns, retry_s, &f)
+                   : lease_give_back(l, timeout_ns, lost ? 0 : retry_s, &f);
+    bool is_gone = stays ? lease_is_gone(&f) : f.code != 0;
     const char *why = buf_cstr(&f.text);
 
-    if (rc != 0 && !lost && f.code != 0)
+    if (rc != 0 && !lost && is_gone)
         fprintf(stderr, "Error:  the lock %s was lost before the command ended: %s\n",
                 buf_cstr(&l->key), why);
+    else if (rc != 0 && stays)
+        fprintf(stderr,
+                "Warning: the lock %s may not stay as long as --at-least says, so another host may "
+                "repeat the command: %.*s\n",
+                buf_cstr(&l->key), (int)strcspn(why, "\n"), why);
     else if (rc != 0 && !lost)
         fprintf(stderr,
                 "Warning: the lock %s stays for up to %lld s: it could not be released: %.*s\n",
                 buf_cstr(&l->key), (long long)(l->ttl_s + l->ttl_s / 4 + 1),
                 (int)strcspn(why, "\n"), why);
-
-    bool held = !lost && f.code == 0;
-
     fail_fini(&f);
-    return held;
+    return !lost && !is_gone;
 }
 
-static enum exit_status run_with(struct session *s, struct lease *l, const char *const *command)
+static enum exit_status run_with(struct session *s, const struct opts *o, struct lease *l)
 {
+    const char *const *command = o->args + 1;
+    uint64_t until_ns = lease_clock_ns() + (uint64_t)opts_int(o, "at-least");
     struct holder h = {
         .lease = l, .no_sync = opts_flag(s->global, "no-sync"), .debug = s->client.debug};
 
     fence_add(buf_as_span(&l->key), l->created_index);
 
     int errnum = hold(&h, command);
-    bool held = give_back(s, l, h.lost);
+    bool has_succeeded = errnum == 0 && h.job.status == 0;
+    bool held = give_back(s, o, l, has_succeeded ? until_ns : 0, h.lost);
 
     if (h.lost)
         fprintf(stderr, "Error:  lost the lock %s: %s; stopping the command\n", buf_cstr(&l->key),
@@ -187,13 +198,16 @@ enum exit_status lock_run(struct session *s, const struct opts *o)
     s->client.spreads = true;
     if (status == EXIT_FINE)
         status = session_open(s, false);
-    if (status == EXIT_FINE && joins_pull(s, o->args[0]))
+    if (status == EXIT_FINE && joins_pull(s, o->args[0])) {
+        if (opts_int(o, "at-least") > 0)
+            fputs("Warning: --at-least has no effect, because pull holds this lock.\n", stderr);
         return (enum exit_status)program_explain(
             o->args[1], program_exec(&(struct program){.command = o->args + 1}));
+    }
     if (status == EXIT_FINE)
         status = wait_for_lock(s, o, &l);
     if (status == EXIT_FINE)
-        status = run_with(s, &l, o->args + 1);
+        status = run_with(s, o, &l);
     lease_fini(&l);
     return status;
 }

@@ -24,13 +24,8 @@ int transaction_add_fence(json_t *body, struct fail *f)
     return fence_add_conditions(conditions, &f->text);
 }
 
-int transaction_send(struct session *s, json_t *body, struct http_reply *reply, struct fail *f)
+int transaction_post(struct client *c, const json_t *body, struct http_reply *reply, struct fail *f)
 {
-    int rc = transaction_add_fence(body, f);
-
-    if (rc != 0)
-        return rc;
-
     char *text = json_dumps(body, JSON_COMPACT);
     struct client_request r = {.method = "POST",
                                .path = SPAN("/v2/txn"),
@@ -38,14 +33,21 @@ int transaction_send(struct session *s, json_t *body, struct http_reply *reply, 
                                .body_bytes = strlen(text),
                                .content_type = "application/json",
                                .bare_failure = true};
+    int rc = client_do(c, &r, reply, f);
 
-    rc = client_do(&s->client, &r, reply, f);
     free(text);
     if (rc == 0 && reply_lacks_route(reply)) {
         buf_lit(&f->text, "the server has no transactions: it is etcd, or a copse that is too old");
         rc = ERR_NET;
     }
     return rc;
+}
+
+int transaction_send(struct session *s, json_t *body, struct http_reply *reply, struct fail *f)
+{
+    int rc = transaction_add_fence(body, f);
+
+    return rc != 0 ? rc : transaction_post(&s->client, body, reply, f);
 }
 
 int transaction_send_one(struct session *s, json_t *condition, json_t *operation,

@@ -11,6 +11,9 @@ int transaction_add_fence(json_t *body, struct fail *f) CP_MUST_CHECK;
  * cases. */
 int transaction_send(struct session *s, json_t *body, struct http_reply *reply,
                      struct fail *f) CP_MUST_CHECK;
+/* The same without the conditions of COPSE_FENCE. */
+int transaction_post(struct client *c, const json_t *body, struct http_reply *reply,
+                     struct fail *f) CP_MUST_CHECK;
 /* Sends OPERATION alone, if CONDITION holds. Takes both over; CONDITION may be NULL. 0 with the
  * event in OUT, or an error with F set. */
 int transaction_send_one(struct session *s, json_t *condition, json_t *operation,

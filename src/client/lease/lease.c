@@ -1,8 +1,10 @@
 /* lease: see lease.h. */
 #include "client/lease/lease.h"
+#include "base/base64.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
+#include "base/num.h"
 #include "base/proto/fence_line.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
@@ -331,8 +333,43 @@ void lease_follow_members(struct lease *l)
         client_follow_members(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
 }
 
-int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f)
+/* The ordinary key that takes the place of a lease. */
+struct successor {
+    const char *value;
+    uint64_t until_ns;
+};
+
+/* A `set` gives the key a new createdIndex, which ends the lease and its fence. This does not use
+ * transaction_send, because the locks around this one must be no condition. */
+static int replace(struct lease *l, const struct successor *next, struct event_reply *e,
+                   struct fail *f)
 {
+    const char *key = buf_cstr(&l->key);
+    uint64_t left_ns = num_max(1, num_excess(next->until_ns, lease_clock_ns()));
+    struct buf value64 = {0};
+    struct http_reply reply = {0};
+
+    base64_encode(&value64, span_of(next->value));
+
+    json_t *body =
+        json_pack("{s:[{s:s, s:I}], s:[{s:s, s:s, s:s, s:I}]}", "if", "key", key, "createdIndex",
+                  (json_int_t)l->created_index, "then", "action", "set", "key", key, "value64",
+                  buf_cstr(&value64), "ttl", (json_int_t)((left_ns + NS_PER_S - 1) / NS_PER_S));
+    int rc = transaction_post(l->client, body, &reply, f);
+
+    if (rc == 0)
+        rc = reply_first_result(&reply, e, f);
+    http_reply_fini(&reply);
+    json_decref(body);
+    buf_fini(&value64);
+    return rc;
+}
+
+/* Deletes the key if `next` is NULL. */
+static int end_lease(struct lease *l, const struct successor *next, int64_t timeout_ns,
+                     int64_t retry_s, struct fail *f)
+{
+    const struct client_request removal = {.method = "DELETE", .query = buf_cstr(&l->form)};
     struct client *c = l->client;
     struct event_reply e;
     uint64_t end_ns = lease_clock_ns() + (uint64_t)(retry_s * NS_PER_S);
@@ -342,21 +379,34 @@ int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct
         if (i >= c->endpoints.count)
             clock_sleep_ms(RETRY_MS);
         client_start_clock(c, timeout_ns);
-        rc = ask(l, &(struct client_request){.method = "DELETE", .query = buf_cstr(&l->form)}, &e,
-                 f);
+        rc = next != NULL ? replace(l, next, &e, f) : ask(l, &removal, &e, f);
         if (rc == 0) {
             event_reply_fini(&e);
             return 0;
         }
         if (lease_is_gone(f) && i > 0) { /* by an attempt without a response */
             fail_clear(f);
-            return 0;
+            if (next == NULL)
+                return 0;
+            buf_lit(&f->text, "a request got no response, and the lock has ended since then");
+            return ERR_NET;
         }
         if (f->code != 0 || (f->final && (!f->connection || lease_clock_ns() >= end_ns)))
             break;
         client_turn(c);
     }
     return rc;
+}
+
+int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f)
+{
+    return end_lease(l, NULL, timeout_ns, retry_s, f);
+}
+
+int lease_leave_key(struct lease *l, const char *value, uint64_t until_ns, int64_t timeout_ns,
+                    int64_t retry_s, struct fail *f)
+{
+    return end_lease(l, &(struct successor){value, until_ns}, timeout_ns, retry_s, f);
 }
 
 /* Tries to renew the lease with this number. Only the error code remains in `f`. */

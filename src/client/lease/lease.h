@@ -72,6 +72,10 @@ void lease_follow_members(struct lease *l);
 /* Deletes the key, if it still is this lease. Asks each server, with `timeout_ns` for a request,
  * and goes on for `retry_s` while none answers. */
 int lease_give_back(struct lease *l, int64_t timeout_ns, int64_t retry_s, struct fail *f);
+/* As lease_give_back, but an ordinary key with `value` takes the place of the lease, and expires
+ * after `until_ns` of lease_clock_ns. Needs the permission to read the key. */
+int lease_leave_key(struct lease *l, const char *value, uint64_t until_ns, int64_t timeout_ns,
+                    int64_t retry_s, struct fail *f) CP_MUST_CHECK;
 /* True if the server says that `key` exists and is no lease. */
 bool lease_is_other_key(struct client *c, const char *key);
 /* True if the server says that `key` is no longer the lease with this number. Asking renews the

@@ -37,7 +37,7 @@ FUNCTIONS = r"""
 stub() { printf '#!/bin/sh\necho "$*" >>%s\n' "$PWD/$1.ran" >"$1"; chmod +x "$1"; }
 has() { [ "$(copse get "$1")" = "$2" ]; }
 lacks() { copse get "$1" 2>&1 | grep 'Key not found'; }
-expires() { copse ls -l | grep -P "^$1\t\d+"; }
+expires() { copse ls -r -l | grep -P "^$1\t\d+"; }
 """
 KEYS = "copse set /motd hello; copse set /app/port 80"
 ROLE = "copse role add deploy; copse role grant --path '/app/*' --rw deploy"
@@ -60,7 +60,7 @@ SCENES = {
     "rollback": (KEYS + "; copse history --keep 1d /app; copse set /app/port 8", "grep /app/port out; has /app/port 8", "has /app/port 80"),
     "watch": ("", Meanwhile("copse set /motd new; grep -x new out"), Lasting("copse set /app/port 80; [ $(grep -c /app/port out) -gt 1 ]")),
     "exec-watch": ("", Lasting("copse set /app/port 80; grep -x '/app/port has changed' out")),
-    "lock": ("stub migrate; stub send-report", "test -e migrate.ran", "test -e send-report.ran"),
+    "lock": ("stub migrate; stub send-report", "test -e migrate.ran", "test -e send-report.ran; expires /locks/report"),
     "register": ("stub is-up", Lasting("copse ls -l /services/web | grep '[^}]:8080'")),
     "push": ("mkdir repo; echo 'port: 80' | tee app.yaml repo/a; copse set /cfg/old 1", "has /site/app.yaml 'port: 80'",
              "has /cfg/a 'port: 80'; lacks /cfg/old"),
