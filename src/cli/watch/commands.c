@@ -43,7 +43,10 @@ const struct ctl_command watch_commands[] = {
      .examples = {"watch /motd", "watch --forever --recursive /app"}},
     {"exec-watch", "run a command after each change of a key", "<key> -- <command> [args...]",
      "The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and\n"
-     "   ETCD_WATCH_MODIFIED_INDEX.",
+     "   ETCD_WATCH_MODIFIED_INDEX. With --index-file, exec-watch exits when the command fails,\n"
+     "   and the next start repeats that change, so run it in a loop or with Restart=always.\n"
+     "   If the server no longer has the changes that were missed, exec-watch warns. With\n"
+     "   --directories, it then runs the command with the action reset: read all keys again.",
      DEFS(exec_watch_defs), .takes = SIZE_MAX, .run = exec_watch_run,
      .examples = {"exec-watch -r /app -- sh -c 'echo \"$ETCD_WATCH_KEY has changed\"'"}},
     {0},

@@ -105,7 +105,7 @@ static char **environment(const struct event_reply *e, size_t *owned_from)
     return env;
 }
 
-static enum exit_status cannot_start(const char *program, int errnum)
+static enum exit_status cannot_start(const char *program, int errnum, bool has_index_file)
 {
     struct buf words = {0};
 
@@ -114,6 +114,8 @@ static enum exit_status cannot_start(const char *program, int errnum)
         fprintf(stderr, "exec: \"%s\": executable file not found in $PATH", program);
     else
         fprintf(stderr, "fork/exec %s: %s", program, buf_cstr(&words));
+    if (has_index_file)
+        fputs(", so exec-watch stops. The next start repeats this change.\n", stderr);
     buf_fini(&words);
     return EXIT_ARGUMENTS;
 }
@@ -137,6 +139,23 @@ static void warn_of_value(const struct event_reply *e, const char *problem)
     buf_fini(&key);
 }
 
+/* STATUS is as waitpid returns it. Returns the exit status that a shell would make of it. */
+static enum exit_status explain_failure(const char *program, const struct event_reply *e,
+                                        int status)
+{
+    struct buf key = {0};
+    bool is_killed = WIFSIGNALED(status);
+
+    text_quote(&key, node_text(e->node, "key"));
+    fprintf(stderr,
+            "Error:  %s %s %d for the action %s of %s, so exec-watch stops. The next start repeats "
+            "this change.\n",
+            program, is_killed ? "was killed by signal" : "exited with status",
+            is_killed ? WTERMSIG(status) : WEXITSTATUS(status), e->action, buf_cstr(&key));
+    buf_fini(&key);
+    return is_killed ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
 /* WAITS: until it has ended; its exit status is ours if it is not 0. */
 static enum exit_status start(const char **command, const struct event_reply *e, bool waits)
 {
@@ -157,8 +176,8 @@ static enum exit_status start(const char **command, const struct event_reply *e,
         mem_free(env[owned_from + i]);
     mem_free(env);
     if (errnum != 0)
-        return cannot_start(command[0], errnum);
-    return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
+        return cannot_start(command[0], errnum, waits);
+    return status == 0 ? EXIT_FINE : explain_failure(command[0], e, status);
 }
 
 /* INDEX_FILE: or NULL. */
@@ -191,6 +210,7 @@ enum exit_status exec_watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
                        .directories = opts_flag(o, "directories"),
+                       .reports_gaps = opts_flag(o, "directories"),
                        .forever = true,
                        .next_index = wait_first_index(opts_int(o, "after-index"))};
     const char *index_file = opts_get(o, "index-file")->text;

@@ -11,6 +11,7 @@
 #include "cli/watch/commands.h"
 #include "cli/watch/directory_check.h"
 #include "client/common/advice.h"
+#include "client/common/fetch_tree.h"
 #include "client/common/key_request.h"
 #include "client/common/print.h"
 
@@ -44,17 +45,33 @@ static int wait_once(struct session *s, struct waiter *w, struct event_reply *ou
     return rc;
 }
 
+/* The event that stands for all changes up to INDEX that are no longer known. */
+static struct event_reply reset_event(const struct waiter *w, uint64_t index)
+{
+    struct buf key = {0};
+    json_t *node = json_pack("{s:I}", "modifiedIndex", (json_int_t)index);
+
+    fetch_tree_clean_key(w->key, &key);
+    json_object_set_new(node, "key", json_string_nocheck(buf_cstr(&key)));
+    buf_fini(&key);
+    return (struct event_reply){.root = node, .action = "reset", .node = node, .index = index};
+}
+
 /* ---- one connection for all changes ---- */
 
 /* The state comes. Cut within, the next stream begins where this one did: by then it may have the
- * changes themselves. */
+ * changes themselves. Only the very first state follows no gap, because a key of an earlier one may
+ * have been deleted since. */
 static void begin_state(struct waiter *w)
 {
-    if (!w->in_state && w->next_index > 1)
+    if (!w->has_gap && (w->in_state || w->next_index > 1)) {
         fprintf(stderr,
-                "changes of %s after index %llu are no longer known: %s shown as they are now\n",
+                "Warning: changes of %s after index %llu are no longer known: %s shown as they are "
+                "now, but deletions are missed\n",
                 w->key, (unsigned long long)w->next_index - 1,
                 w->was_restored ? "all keys are" : "keys that were changed since are");
+        w->has_gap = true;
+    }
     if (w->was_restored) /* a key that was not changed since may be older than what we know */
         w->next_index = 1;
     w->in_state = true;
@@ -96,6 +113,11 @@ static int open_stream(struct session *s, struct waiter *w, struct fail *f)
     w->was_restored = has_older_data(w, w->stream.index);
     if (rc != 0 || !w->stream.open || !is_other_cluster(w))
         return rc;
+    fprintf(stderr,
+            "Warning: the watch of %s continues in another cluster: all keys are shown as they are "
+            "now, but deletions are missed\n",
+            w->key);
+    w->has_gap = true;
     w->next_index = 1; /* all that it has is new */
     change_stream_close(s, &w->stream);
     return open_stream(s, w, f);
@@ -119,7 +141,7 @@ static void note_line(struct waiter *w, const struct change_line *line)
         return;
     w->next_index = 1 + (line->kind == LINE_SYNC ? node_number(line->event.root, "index")
                                                  : node_number(line->event.node, "modifiedIndex"));
-    w->in_state = w->was_restored = false;
+    w->in_state = w->has_gap = w->was_restored = false;
 }
 
 /* The next change of an open stream. *TOO_OLD: the history does not reach back to where we were
@@ -138,6 +160,11 @@ static int read_stream(struct session *s, struct waiter *w, struct event_reply *
             *too_old = !w->connected && !w->resumes;
             if (!*too_old)
                 begin_state(w);
+            if (!*too_old && w->has_gap && w->reports_gaps) {
+                event_reply_fini(&line.event);
+                *out = reset_event(w, w->stream.index);
+                return 0;
+            }
         } else {
             bool news = is_news(w, line.kind, &line.event);
 
@@ -168,7 +195,7 @@ static int next_of_stream(struct session *s, struct waiter *w, struct event_repl
     if (!w->classic && !too_old)
         return rc;
     /* A classic wait says what v2 says to an old index, and waits for one that is yet to come. */
-    w->in_state = false;
+    w->in_state = w->has_gap = false;
     change_stream_close(s, &w->stream);
     return wait_once(s, w, out, empty, f);
 }
@@ -293,10 +320,13 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
         if (f.begun || (f.no_leader && w->next_index == 0))
             note_begin(w, f.index);
         if (is_history_lost(w, &f)) {
-            fprintf(stderr, "changes of %s from index %llu to %llu are no longer known\n", w->key,
-                    (unsigned long long)w->next_index, (unsigned long long)f.index);
+            fprintf(stderr, "Warning: changes of %s from index %llu to %llu are no longer known\n",
+                    w->key, (unsigned long long)w->next_index, (unsigned long long)f.index);
             w->next_index = f.index + 1;
-            continue;
+            if (!w->reports_gaps)
+                continue;
+            *out = reset_event(w, f.index);
+            break;
         }
         if (rc == ERR_NET && f.code == 0 && outlast(s, w, &outage, &f))
             continue;

@@ -283,7 +283,7 @@ def check_directories(client, after, scratch):
             watch.says("set /app/web/last\n")
             if "--directories" in options:
                 watch.says(" /app/web", times=5)
-            return [line for line in watch.text().splitlines() if not line.startswith("Ignored dir")]
+            return [line for line in watch.text().splitlines() if not line.startswith(("Ignored dir", "Error:  sh exited"))]
 
     changes = ["expire /app/web/brief", "delete /app/web/shop", "delete /app/web", "set /app/web/last"]
     assert handled(after) == changes[-1:]

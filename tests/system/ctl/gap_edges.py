@@ -124,6 +124,17 @@ def test_classic_watches_around_a_gap_of_one_index():
     assert "from index 11 to 11 are no longer known" in errors, errors
 
 
+def test_each_gap_is_a_reset_for_exec_watch():
+    """Also a first state that is cut, because a key that it has shown may be gone from the next one."""
+    words = "exec-watch", "--directories", "/k", "--", "printenv", "ETCD_WATCH_ACTION"
+    server = Script((9, event(10)), (11, cleared(11)), classic=True)
+    same(sorted(follow(server, *words)[1]), ["reset", "set"])
+    with tempfile.TemporaryDirectory() as scratch:
+        server = Script((10, RESET, event(7, "get")), (30, RESET, sync(30)))
+        _, out, errors = follow(server, words[0], "--index-file", scratch + "/index", *words[1:])
+        same((out, errors.count("no longer known")), (["get", "reset"], 1))
+
+
 def test_an_index_file_with_a_classic_server():
     for noted, wanted, shown in (9, [10, 13, 15], ["12"]), (10, [11, 13, 15], ["12"]), (11, [11, 13, 15], ["7", "12"]):
         with tempfile.TemporaryDirectory() as scratch:

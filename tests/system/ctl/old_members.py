@@ -55,7 +55,7 @@ def test_only_old_ones():
         wait_for(lambda: "wait=true" in old.asked[-1], "a wait")
         b.set("/d/a", "three")
         got = client.finish()
-        if got != (1, b"get one\nget two\nset three\n", b""):
+        if got != (1, b"get one\nget two\nset three\n", resume.STOPS % (b"set", b"/d/a")):
             raise Failure("seen: %r" % (got,))
         b.set("/d/a", "four", "five")
         expect("five", "set three", "set four", "set five")
@@ -68,7 +68,7 @@ def test_another_member():
         b.set("/d/a", "one")
         for n in range(5):  # the first endpoint is chosen at random
             got = b.client([old.url, b.server.url], *words_for(os.path.join(scratch, str(n)), "one")).finish()
-            if got != (1, b"get one\n", b""):
+            if got != (1, b"get one\n", resume.STOPS % (b"get", b"/d/a")):
                 raise Failure("seen: %r" % (got,))
         if not all(path.startswith("/v2/watch") for path in old.asked):
             raise Failure("asked: %r" % old.asked)

@@ -22,6 +22,7 @@ from lib.relay import Relay
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 WAITING = b"Waiting for the cluster to come back:"
 LOST = b"are no longer known"
+STOPS = b'Error:  sh exited with status 1 for the action %s of "%s", so exec-watch stops. The next start repeats this change.\n'
 
 
 class Bench:
@@ -239,7 +240,7 @@ def test_index_file():
         b.set("/d/a", "one")
         b.set("/d/b", "two")
         got = b.client([b.server.url], *words, "two").finish()
-        if got != (1, b"get one\nget two\n", b"") or os.path.exists(path):
+        if got != (1, b"get one\nget two\n", STOPS % (b"get", b"/d/b")) or os.path.exists(path):
             raise Failure("the state: %r" % (got,))
         client = b.client([b.server.url], *words, "never")  # all of the state comes again
         client.await_lines(2, 0)
@@ -249,7 +250,8 @@ def test_index_file():
         client.finish()
         b.set("/d/a", "six")
         got = b.client([b.server.url], *words, "six").finish()
-        if got not in ((1, b"set six\n", b""), (1, b"set five\nset six\n", b"")):  # five may not have been noted
+        # Five may not have been noted.
+        if got not in [(1, out, STOPS % (b"set", b"/d/a")) for out in (b"set six\n", b"set five\nset six\n")]:
             raise Failure("after SIGKILL: %r" % (got,))
 
 
