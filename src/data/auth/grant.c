@@ -1,5 +1,6 @@
 #include "data/auth/grant.h"
 
+#include "base/buf.h"
 #include "base/proto/backup_right.h"
 
 /* A pattern that ends in a star matches what begins like it; any other one, its equal. An empty one
@@ -57,12 +58,9 @@ static bool user_allows(const struct accounts *a, const struct user *u, const st
     return false;
 }
 
-bool grant_allows(const struct accounts *a, const struct caller *c, const struct grant_ask *ask)
+static bool caller_allows(const struct accounts *a, const struct caller *c,
+                          const struct grant_ask *ask)
 {
-    if (ask->need == GRANT_NEVER)
-        return false;
-    if (!accounts_enabled(a))
-        return true;
     if (c->kind == CALLER_USER) {
         const struct user *u = accounts_user(a, c->user);
 
@@ -70,6 +68,33 @@ bool grant_allows(const struct accounts *a, const struct caller *c, const struct
     }
     return c->kind == CALLER_GUEST && (ask->need == GRANT_READ || ask->need == GRANT_WRITE) &&
            guest_allows(a, ask);
+}
+
+/* A recursive read returns only the directory and what is in it. */
+static bool allows_both_parts(const struct accounts *a, const struct caller *c, struct span dir)
+{
+    if (!caller_allows(a, c, &(struct grant_ask){.need = GRANT_READ, .key = dir}))
+        return false;
+
+    struct buf inside = {0};
+
+    buf_span(&inside, dir);
+    buf_char(&inside, '/');
+
+    const struct grant_ask ask = {
+        .need = GRANT_READ, .key = buf_as_span(&inside), .recursive = true};
+    bool allows = caller_allows(a, c, &ask);
+
+    buf_fini(&inside);
+    return allows;
+}
+
+bool grant_allows(const struct accounts *a, const struct caller *c, const struct grant_ask *ask)
+{
+    if (ask->need == GRANT_NEVER)
+        return false;
+    return !accounts_enabled(a) || caller_allows(a, c, ask) ||
+           (ask->need == GRANT_READ && ask->recursive && allows_both_parts(a, c, ask->key));
 }
 
 bool grant_guest_is_root(const struct accounts *a)

@@ -1,5 +1,6 @@
 /* grant: whether a caller may do something. The only place where that is decided; what nobody has
- * allowed is refused. Pure. Decides as etcd 3.4 does. */
+ * allowed is refused. Pure. Decides as etcd 3.4 does, except that the patterns for a directory and
+ * for all in it add up to a recursive read. */
 #pragma once
 
 #include "data/store/account.h"
