@@ -14,6 +14,7 @@ struct tree_entry {
     uint8_t kind;           /* enum tree_line_kind, never EXPORTED */
     bool found;             /* import_plan's: the server has it */
     bool is_list;           /* of a push: a directory that is replaced as a whole */
+    bool is_executable;     /* of a push: a file with such a mode */
     int64_t expires_ns;     /* since 1970, or NEVER_EXPIRES */
     int64_t dir_expires_ns; /* the earliest expiration of the directories it is in */
 };

@@ -52,18 +52,22 @@ static void check_document(struct document *d, document_reader *read, struct spa
     document_fini(&trial);
 }
 
-static bool add_bytes(struct document *d, struct span name, struct span bytes)
+static bool add_bytes(struct document *d, struct span name, struct span bytes, mode_t mode)
 {
-    return document_add(d, (struct document_node){.name = name, .text = document_keep(d, bytes)});
+    return document_add(
+        d, (struct document_node){.name = name,
+                                  .text = document_keep(d, bytes),
+                                  .is_executable = S_ISREG(mode) && (mode & S_IXUSR) != 0});
 }
 
-static bool read_inner_file(const struct reader *r, struct span name, const char *path)
+static bool read_inner_file(const struct reader *r, struct span name, const struct level *file)
 {
     struct document *d = r->out;
     document_reader *read = r->source->checks_documents ? document_reader_for(name) : NULL;
     struct buf bytes = {0};
-    int rc = file_read(path, DOCUMENT_BYTES_MAX, &bytes);
-    bool good = rc == 0 ? add_bytes(d, name, buf_as_span(&bytes)) : refuse_errno(d, -rc);
+    int rc = file_read(file->path, DOCUMENT_BYTES_MAX, &bytes);
+    bool good = rc == 0 ? add_bytes(d, name, buf_as_span(&bytes), file->status.st_mode)
+                        : refuse_errno(d, -rc);
 
     if (good && read != NULL)
         check_document(d, read, buf_as_span(&bytes));
@@ -71,13 +75,13 @@ static bool read_inner_file(const struct reader *r, struct span name, const char
     return good;
 }
 
-static bool add_only_value(const struct read_path *source, struct document *d, bool is_regular,
+static bool add_only_value(const struct read_path *source, struct document *d, mode_t mode,
                            struct span bytes)
 {
     document_reader *read = document_reader_for(span_of(source->key));
 
     /* That is what a pipe gets from a command that has failed. */
-    if (bytes.len == 0 && !is_regular && !source->allows_empty)
+    if (bytes.len == 0 && !S_ISREG(mode) && !source->allows_empty)
         return document_refuse(d, "the input is empty; add --allow-empty if that is right");
     if (read != NULL && source->checks_documents)
         check_document(d, read, bytes);
@@ -87,10 +91,10 @@ static bool add_only_value(const struct read_path *source, struct document *d, b
         document_warn(d, "the file becomes one value; give --format env for a key for each line, "
                          "or --format raw if that is right. If it has been stored, and you want to "
                          "replace that value with keys, give --format env --delete");
-    return add_bytes(d, SPAN(""), bytes);
+    return add_bytes(d, SPAN(""), bytes, mode);
 }
 
-static bool read_only_file(const struct read_path *source, struct document *d, bool is_regular)
+static bool read_only_file(const struct read_path *source, struct document *d, mode_t mode)
 {
     document_reader *read = source->format != NULL ? document_reader_named(source->format)
                                                    : document_reader_for(span_of(source->path));
@@ -101,7 +105,7 @@ static bool read_only_file(const struct read_path *source, struct document *d, b
     if (rc != 0) {
         good = refuse_errno(d, -rc);
     } else if (read == NULL) {
-        good = add_only_value(source, d, is_regular, buf_as_span(&bytes));
+        good = add_only_value(source, d, mode, buf_as_span(&bytes));
     } else {
         good = document_read(d, read, SPAN(""), buf_as_span(&bytes));
         if (!good)
@@ -234,7 +238,7 @@ static bool read_entry(struct reader *r, const struct level *dir, const char *en
         return read_directory(r, name, &level);
     if (!S_ISREG(level.status.st_mode))
         return document_refuse(d, "a special file cannot be pushed");
-    return read_inner_file(r, name, level.path);
+    return read_inner_file(r, name, &level);
 }
 
 static int is_pushed(const struct dirent *entry)
@@ -294,7 +298,7 @@ static bool read_top(const struct read_path *source, struct level top, struct do
                        .ignored = json_object()};
     bool good = require_tracked(&r, &top) &&
                 (S_ISDIR(top.status.st_mode) ? read_directory(&r, SPAN(""), &top)
-                                             : read_only_file(source, out, true));
+                                             : read_only_file(source, out, top.status.st_mode));
 
     warn_of_ignored(&r);
     json_decref(r.tracked);
@@ -319,7 +323,7 @@ bool read_path(const struct read_path *source, struct document *out)
     if (is_input && source->selection == READ_PATH_TRACKED)
         return document_refuse(out, "git does not track standard input; omit --git");
     if (!S_ISDIR(top.status.st_mode) && source->selection != READ_PATH_TRACKED)
-        return read_only_file(source, out, S_ISREG(top.status.st_mode));
+        return read_only_file(source, out, top.status.st_mode);
     if (S_ISDIR(top.status.st_mode) && is_parsed)
         return document_refuse(out,
                                "the files of a directory are pushed as they are; omit --format");

@@ -117,9 +117,13 @@ static bool add_node(struct walk *w, const struct document_node *node)
     if (w->bytes > DOCUMENT_BYTES_MAX)
         return document_refuse_size(w->document);
     note_loss(w, node);
-    tree_input_add(w->out, document_is_container(node) ? TREE_DIR : TREE_FILE, buf_as_span(&w->key),
-                   node->text, node->place.line)
-        ->is_list = is_list;
+
+    struct tree_entry *entry =
+        tree_input_add(w->out, document_is_container(node) ? TREE_DIR : TREE_FILE,
+                       buf_as_span(&w->key), node->text, node->place.line);
+
+    entry->is_list = is_list;
+    entry->is_executable = node->is_executable;
     DOCUMENT_EACH (child, node) {
         char number[24];
 

@@ -44,7 +44,8 @@ struct document_node {
     bool is_unquoted;
     bool is_variable; /* from a .env file, where quotes and the word null say nothing of a type */
     bool is_encrypted;
-    bool is_reset; /* a null with the tag !reset: the merge removes its name */
+    bool is_executable; /* a whole file with such a mode */
+    bool is_reset;      /* a null with the tag !reset: the merge removes its name */
 };
 
 /* A zeroed struct is an empty one. After a failure only `error` is of use. */

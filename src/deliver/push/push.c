@@ -392,7 +392,9 @@ const struct ctl_command push_commands[] = {
      "Stores a file as the value of <key>, or each file of a directory as a key below it.\n"
      "   A single JSON, YAML or .env file is split into keys, unless you give --format raw.\n"
      "   The source - is standard input. Readers see all of a push or none of it. With --canary,\n"
-     "   machines that run pull --watch try the change first, and it is written only if they pass.",
+     "   machines that run pull --watch try the change first, and it is written only if they\n"
+     "   pass. File modes are not stored: a script or a private key usually arrives with mode\n"
+     "   644, unless pull has --mode.",
      DEFS(push_options), .takes = 2, .run = push_run,
      .examples = {"push --format raw app.yaml /site/app.yaml", "push --delete repo /cfg"}},
     {0},
