@@ -396,6 +396,6 @@ const struct ctl_command push_commands[] = {
      "   pass. File modes are not stored: a script or a private key usually arrives with mode\n"
      "   644, unless pull has --mode.",
      DEFS(push_options), .takes = 2, .run = push_run,
-     .examples = {"push --format raw app.yaml /site/app.yaml", "push --delete repo /cfg"}},
+     .examples = {"push --format raw app.yaml /site/app.yaml", "push --git --delete repo /cfg"}},
     {0},
 };

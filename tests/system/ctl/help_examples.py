@@ -21,7 +21,7 @@ import sys
 
 from lib.background import Background
 from lib.cluster import Cluster
-from lib.harness import PATIENCE_S, cases, run, wait_for
+from lib.harness import PATIENCE_S, cases, needs, run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
 
 
@@ -47,14 +47,14 @@ SCENES = {
     "get": (KEYS + r"; printf '\211PNG' | tee sent | copse set /logo", "grep -x 80 out", "cmp sent logo.png"),
     "set": ("echo text >motd.txt", "has /motd 'hello world'", "has /motd text; expires /motd"),
     "ls": (KEYS, "grep -x /app/port out", "grep '/app/port.*80' out"),
-    "rm": (KEYS, "lacks /motd", "lacks /app"),
-    "mk": ("", "has /leader web1", "copse ls -l /jobs | grep '/jobs/000.*resize'"),
-    "update": (KEYS, "has /motd goodbye", "has /motd goodbye; expires /motd"),
+    "rm": (KEYS + "; copse set /sessions/42/user ann", "lacks /motd", "lacks /sessions/42"),
+    "mk": ("", "has /app/port 80", "copse ls -l /jobs | grep '/jobs/000.*resize'"),
+    "update": (KEYS + "; copse set /up/web1 yes", "has /motd goodbye", "has /up/web1 yes; expires /up/web1"),
     "incr": ("copse set /stock 7", "has /visits 1", "has /stock 2"),
     "txn": ("", "has /lead a; has /term 1"),
     "mkdir": ("", "copse ls -p | grep -x /jobs/"),
     "setdir": ("copse set /jobs x", "copse ls -p | grep -x /jobs/"),
-    "updatedir": (KEYS, "expires /app"),
+    "updatedir": ("copse mkdir /sessions/42", "expires /sessions/42"),
     "rmdir": ("copse mkdir /jobs", "lacks /jobs"),
     "history": (KEYS, "copse set /app/port 8080; copse history /app", "grep 8080 out"),
     "rollback": (KEYS + "; copse history --keep 1d /app; copse set /app/port 8", "grep /app/port out; has /app/port 8", "has /app/port 80"),
@@ -62,8 +62,8 @@ SCENES = {
     "exec-watch": ("", Lasting("copse set /app/port 80; grep -x '/app/port has changed' out")),
     "lock": ("stub migrate; stub send-report", "test -e migrate.ran", "test -e send-report.ran; expires /locks/report"),
     "register": ("stub is-up", Lasting("copse ls -l /services/web | grep '[^}]:8080'")),
-    "push": ("mkdir repo; echo 'port: 80' | tee app.yaml repo/a; copse set /cfg/old 1", "has /site/app.yaml 'port: 80'",
-             "has /cfg/a 'port: 80'; lacks /cfg/old"),
+    "push": ("git init repo; echo 'port: 80' | tee app.yaml repo/a repo/untracked; git -C repo add a; copse set /cfg/old 1",
+             "has /site/app.yaml 'port: 80'", "has /cfg/a 'port: 80'; lacks /cfg/old; lacks /cfg/untracked"),
     "pull": ("copse set /site/app.yaml old; stub systemctl", "grep old app.yaml",
              Lasting("copse set /site/app.yaml new; grep new app.yaml; grep 'reload app' systemctl.ran")),
     "render": (r"mkdir -p repo/pull; echo 'port: 80' | tee web.yaml repo/lb2; printf 'key: /cfg/{host}\ndest: web' >repo/pull/web.yaml;"
@@ -153,6 +153,8 @@ class Stage:
 def case_of(command):
     def case():
         preparation, *proofs = SCENES[command]
+        if command == "push":
+            needs("git")
         with Cluster(MEMBERS.get(command, 1)) as cluster:
             cluster.start()
             stage = Stage(cluster.all[0])
