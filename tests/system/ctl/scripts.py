@@ -1,0 +1,200 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""What shell scripts rely on: get --default, lock --at-least, exec-watch after lost changes, recursive reads with the permissions of
+--read, and the warning of push about file modes."""
+import json
+import pathlib
+import shlex
+import sys
+
+from lib.background import Background
+from lib.client import Client
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
+from lib.member import Member
+from lib.relay import Relay
+
+SHOW = "--", "sh", "-c", 'echo "<$ETCD_WATCH_ACTION $ETCD_WATCH_KEY>"; [ "$ETCD_WATCH_ACTION" != "$0" ]'
+PRIVATE_KEY = "-----BEGIN EC PRIVATE KEY-----\nAAAA\n-----END EC PRIVATE KEY-----\n"
+
+
+# ---- get --default ----
+
+def test_an_outage_gets_no_default():
+    """The member that is left would say that the key is missing."""
+    with Cluster(2) as cluster:
+        cluster.start()
+        m, other = cluster.all
+        other.kill()
+        assert "100: Key not found" in m.ctl("get", "--quorum=false", "/k", status=4).stderr
+        assert m.ctl("get", "--default", "d", "/k", status=4).stdout == ""
+
+
+def test_only_a_missing_key_gets_the_default():
+    with Member() as m:
+        m.put("/app/k", "v")
+        m.put("/app/empty", "")
+        for words, out in [(["/app/k"], "v\n"), (["/app/empty"], "\n"), (["/app/no"], "d\n"), (["/app/k/below"], "d\n"),
+                           (["--raw", "/app/no"], "d"), (["--raw", "/app/k"], "v"), (["--wait", "0.1", "/app/no"], "d\n"),
+                           (["--default", "", "/app/no"], "\n")]:
+            done = m.ctl("get", "--default", "d", *words)
+            assert (done.stdout, done.stderr) == (out, ""), done
+        node = json.loads(m.ctl("-o", "json", "get", "--default", "d", "app/no").stdout)["node"]
+        assert (node["key"], node["value"], node["modifiedIndex"]) == ("/app/no", "d", 0), node
+        assert m.ctl("get", "--default", "d", "/app", status=1).stdout == ""
+        assert m.ctl("get", "--default", "d", "--raw", "/app", status=4).stdout == ""
+        m.enable_accounts(ann=(["/app/*"], []))
+        for m.user, key in (None, "/app/no"), ("ann:wrong", "/app/no"), ("ann:annpw", "/other"):
+            assert m.ctl("get", "--default", "d", key, status=4).stdout == ""
+
+
+# ---- lock --at-least ----
+
+def lock(m, command, *options):
+    """The COMMAND is a script, in which "$@" is the client."""
+    return "lock", "--ttl", "600", "--wait", "0", *options, "/l", "--", "sh", "-c", command, "sh", *m.ctl_words()
+
+
+def test_the_key_stays_after_a_success():
+    with Member() as m:
+        done = m.ctl(*lock(m, '"$@" set --lease /l /bound 1 >/dev/null; echo $COPSE_FENCE', "--at-least", "1h", "--value", "web1"))
+        node = m.node("/l")
+        assert done.stderr == "" and node["value"] == "web1" and 3000 < node["ttl"] <= 3600, (done, node)
+        assert done.stdout != "/l@%d\n" % node["createdIndex"], "the fence still holds"
+        wait_for(lambda: m.get("/bound") is None and not m.read("/v2/leases")["leases"], "the end of the lease")
+        done = m.ctl(*lock(m, "echo again", "--at-least", "1h"), status=75)
+        assert (done.stdout, done.stderr) == ("", ""), done
+
+
+def test_the_key_goes_after_a_failure_or_a_long_run():
+    with Member() as m:
+        for command, time, status in ("exit 3", "1h", 3), ("kill -9 $$", "1h", -9), ("sleep 0.01", "1ms", 0):
+            m.ctl(*lock(m, command, "--at-least", time), status=status)
+            assert m.node("/l") is None, command
+        m.ctl("lock", "--at-least", "1h", "/l", "--", "no-such-program", status=127)
+        assert m.node("/l") is None
+
+
+def test_a_waiter_gets_the_lock_when_the_key_expires():
+    with Member() as m:
+        m.ctl(*lock(m, "true", "--at-least", "1.5s"))
+        assert m.ctl("lock", "/l", "--", "true").stderr == ""
+
+
+def test_a_lost_lock_does_not_replace_the_key_of_another():
+    with Member() as m:
+        assert "was lost" in m.ctl(*lock(m, 'COPSE_FENCE= "$@" set /l other', "--at-least", "1h"), status=76).stderr
+        assert m.get("/l") == "other" and "ttl" not in m.node("/l")
+
+
+def test_a_key_that_cannot_stay_gets_a_warning():
+    with Member() as m:
+        m.enable_accounts(ann=([], ["/l"]))
+        m.user = "ann:annpw"
+        assert "Warning: the lock /l may not stay" in m.ctl(*lock(m, "true", "--at-least", "1h")).stderr
+
+
+def test_the_key_stays_although_the_server_restarts():
+    with Member() as m:
+        gate = pathlib.Path(m.dir, "gate")
+        command = "echo runs; until [ -e %s ]; do sleep 0.01; done; echo ends" % shlex.quote(str(gate))
+        with Background(m.ctl_words(*lock(m, command, "--at-least", "1h"))) as client:
+            client.says("runs")
+            m.kill()
+            gate.touch()
+            client.says("ends")
+            m.start()
+            assert (client.ended(), client.text()) == (0, "runs\nends\n")
+        assert m.node("/l")["ttl"] > 3000
+
+
+# ---- exec-watch ----
+
+def lose_a_deletion(m):
+    assert m.ask("DELETE", "/v2/keys/app/gone").status == 200
+    for i in range(10):
+        m.put("/other", str(i))
+    m.put("/app/new")
+
+
+def test_lost_changes_become_a_reset():
+    with Member("--history-events", "5") as m:
+        index = pathlib.Path(m.dir, "index")
+        words = "exec-watch", "-r", "--index-file", str(index), "app/"
+        m.put("/app/gone")
+        m.put("/app/stays")
+        with Background(m.ctl_words(*words, "--directories", *SHOW, "never")) as client:
+            wait_for(index.exists, "the index file")
+            assert client.text() == "<get /app/gone>\n<get /app/stays>\n"
+        lose_a_deletion(m)
+        for options, fails_at, out in [(["--directories"], "reset", "<reset /app>\n"),
+                                       (["--directories"], "get", "<reset /app>\n<get /app/new>\n"), ([], "get", "<get /app/new>\n")]:
+            done = m.ctl(*words, *options, *SHOW, fails_at, status=1)
+            assert done.stdout == out and "deletions are missed" in done.stderr and "The next start repeats" in done.stderr, done
+        index.write_text("%d 0123456789abcdef\n" % m.index(), encoding="ascii")
+        done = m.ctl(*words, "--directories", *SHOW, "get", status=1)
+        assert done.stdout == "<reset /app>\n<get /app/new>\n" and "another cluster" in done.stderr, done
+
+
+def test_a_reset_after_a_lost_connection():
+    with Member("--history-events", "5") as m, Relay(m.address) as link:
+        m.put("/app/gone")
+        with Background(m.ctl_words("--endpoints", link.url, "exec-watch", "-r", "--directories", "/app", *SHOW, "never")) as client:
+            link.await_watches(1)
+            link.cut()
+            lose_a_deletion(m)
+            link.heal()
+            client.says("<reset /app>")
+            client.says("<get /app/new>")
+
+
+# ---- permissions ----
+
+def test_both_patterns_allow_a_recursive_read():
+    with Member() as m:
+        m.put("/shop2/secret")
+        m.put("/shop/db/host")
+        m.enable_accounts(ann=(["/shop", "/shop/*"], ["/shop", "/shop/*"]), inside=(["/shop/*"], []), top=(["/shop", "/shop/db/*"], []))
+        ann = Client(m.url, "ann:annpw")
+        for path in "keys/%s?recursive=true", "keys/%s?depth=2", "keys/%s?recursive=true&wait=true&waitIndex=1", "watch?timeout=0&tree=/%s":
+            got = ann.ask("GET", "/v2/" + path % "shop")
+            assert got.status == 200 and "/shop/db/host" in got.text and "secret" not in got.text, (path, got)
+            for user, key in ("ann:annpw", "shop2"), ("ann:annpw", ""), ("inside:insidepw", "shop"), ("top:toppw", "shop"):
+                assert m.ask("GET", "/v2/" + path % key, user=user).status == 401, (path, user, key)
+        assert ann.ask("DELETE", "/v2/keys/shop?recursive=true").status == 401
+
+
+def test_such_a_watch_ends_with_either_pattern():
+    with Member() as m:
+        m.enable_accounts(ann=(["/shop", "/shop/*"], []), bob=(["/shop", "/shop/*"], []))
+        for name, pattern in ("ann", "/shop"), ("bob", "/shop/*"):
+            with Background(m.ctl_words("-u", "%s:%spw" % (name, name), "watch", "-f", "-r", "--after-index", str(m.index()), "/shop")) as client:
+                m.ctl("role", "add", "unrelated-" + name)
+                m.put("/shop/k", "for " + name)
+                client.says("for " + name)
+                m.ctl("role", "revoke", "--path", pattern, "--read", name)
+                assert client.ended() == 4
+
+
+# ---- push ----
+
+def test_push_names_the_modes_that_it_drops():
+    with Member() as m:
+        source = pathlib.Path(m.dir, "source")
+        source.mkdir()
+        for name, mode, text in [("a.sh", 0o755, "true"), ("b.sh", 0o700, "true"), ("cert.pem", 0o644, "-----BEGIN CERTIFICATE-----"),
+                                 ("key.pem", 0o600, PRIVATE_KEY), ("split.env", 0o755, "A=1")]:
+            (source / name).write_text(text, encoding="ascii")
+            (source / name).chmod(mode)
+        warning = "Warning: keys have no file mode, so use pull --mode for %s\n"
+        assert m.ctl("push", str(source), "/d").stderr == warning % (
+            "executable files such as /d/a.sh and for private keys such as /d/key.pem")
+        (source / "a.sh").write_text("false", encoding="ascii")
+        assert m.ctl("push", str(source), "/d").stderr == "", "only a new key gets the warning"
+        for name, said in [("a.sh", warning % "executable files such as /a"), ("key.pem", warning % "private keys such as /key"),
+                           ("cert.pem", ""), ("split.env", "")]:
+            assert m.ctl("push", str(source / name), "/" + name.split(".")[0]).stderr == said, name
+
+
+if __name__ == "__main__":
+    sys.exit(run(jobs=3))
