@@ -3,7 +3,8 @@
 #include "base/memory_budget.h"
 #include "base/num.h"
 
-#define RETRY_MS 20 /* after the process had no room */
+#define SKIP_MS    20  /* a claim that cannot be granted lets smaller ones pass for so long */
+#define BLOCKED_MS 100 /* but one that only waits for its pool first holds them up for so long */
 
 /* In twelfths of the spare memory. Work that has begun may take more, so that it can end. */
 static const struct {
@@ -139,10 +140,10 @@ static bool fits_process(const struct memory_claim *claim)
     return memory_admit_write(budget, claim->need.new_bytes);
 }
 
-static bool grant(struct memory_claim *claim)
+static bool grant(struct memory_claim *claim, size_t limit_bytes)
 {
     size_t before_bytes = claim->hold.asked_bytes;
-    if (!take(&claim->hold, claim->need.bytes, limit_for(claim)))
+    if (!take(&claim->hold, claim->need.bytes, limit_bytes))
         return false;
     memory_budget_note_use(claim->hold.budget, claim->need.bytes);
     if (fits_process(claim))
@@ -163,16 +164,24 @@ bool memory_claim(struct memory_claim *claim, struct memory_need need)
     claim->need = need;
     claim->hold.pool = need.pool;
     /* A read that fits goes ahead, because those that wait may be a crowd of slow readers. */
-    return (need.pool == POOL_READS || atomic_load(&pool_of(&claim->hold)->n_waiting) == 0) &&
-           grant(claim);
+    bool may_pass = need.pool == POOL_READS || claim->hold.bytes > 0;
+    return (may_pass || atomic_load(&pool_of(&claim->hold)->n_waiting) == 0) &&
+           grant(claim, limit_for(claim));
 }
 
 void memory_claim_resize(struct memory_claim *claim, size_t bytes)
 {
-    if (bytes > MEMORY_CLAIM_SMALL)
-        memory_hold_anyway(&claim->hold, bytes);
-    else
+    if (bytes <= MEMORY_CLAIM_SMALL) {
         memory_release(&claim->hold);
+        return;
+    }
+    struct memory_claim read = {.hold.budget = claim->hold.budget, .need = {POOL_READS, bytes, 0}};
+    if (claim->hold.pool != POOL_WRITES || !take(&read.hold, bytes, limit_for(&read))) {
+        memory_hold_anyway(&claim->hold, bytes);
+        return;
+    }
+    memory_release(&claim->hold);
+    claim->hold = read.hold;
 }
 
 bool memory_claim_wait(struct memory_claim *claim, uint64_t arrival)
@@ -180,15 +189,15 @@ bool memory_claim_wait(struct memory_claim *claim, uint64_t arrival)
     struct client_memory *m = &claim->hold.budget->clients;
     memory_claim_stall(claim, 0);
     claim->hold.pool = claim->need.pool;
+    claim->rank = claim->hold.bytes > 0 ? arrival : arrival + UINT64_MAX / 2;
     struct client_pool *pool = pool_of(&claim->hold);
 
     pthread_mutex_lock(&m->lock);
     struct list *later = &pool->waiting;
     while (later->prev != &pool->waiting &&
-           CP_CONTAINER_OF(later->prev, struct memory_claim, waiting)->arrival > arrival)
+           CP_CONTAINER_OF(later->prev, struct memory_claim, waiting)->rank > claim->rank)
         later = later->prev;
     list_add_tail(later, &claim->waiting);
-    claim->arrival = arrival;
     claim->waits = true;
     pool->n_waiting++;
     bool is_first = m->n_waiting++ == 0;
@@ -254,14 +263,19 @@ static struct memory_step cut_largest(struct client_pool *pools, unsigned n, voi
     return (struct memory_step){MEMORY_CUT, .claim = largest};
 }
 
+static void let_smaller_pass(const struct memory_claim *claim, uint64_t now_ms)
+{
+    struct client_pool *pool = pool_of(&claim->hold);
+    pool->skipped_bytes = claim->need.new_bytes;
+    pool->skipped_until_ms = now_ms + SKIP_MS;
+    pool->blocked_ms = 0;
+}
+
 /* The claim fits into its pool, but not into the process, or into another member. */
-static void note_refusal(const struct memory_claim *claim, uint64_t now_ms)
+static void note_refusal(const struct memory_claim *claim)
 {
     struct memory_budget *budget = claim->hold.budget;
-    struct client_pool *pool = pool_of(&claim->hold);
     size_t bytes = claim->need.new_bytes, stalled_bytes = 0;
-    pool->refused_bytes = bytes;
-    pool->refused_until_ms = now_ms + RETRY_MS;
     for (unsigned i = 0; i < POOLS; i++)
         stalled_bytes += budget->clients.pools[i].stalled_bytes;
     budget->clients.stalled_are_in_the_way =
@@ -269,25 +283,45 @@ static void note_refusal(const struct memory_claim *claim, uint64_t now_ms)
         memory_has_room(budget, num_excess(bytes, stalled_bytes));
 }
 
+/* If claims that wait hold all memory of the pool, one must exceed it, or none would ever end. */
+static bool is_gridlocked(const struct client_pool *pool, size_t held_bytes)
+{
+    size_t bytes = 0;
+    LIST_FOREACH (at, &pool->waiting) {
+        const struct memory_claim *claim = CP_CONTAINER_OF(at, struct memory_claim, waiting);
+        if (claim->hold.bytes == 0)
+            break;
+        bytes += claim->hold.bytes;
+    }
+    return bytes > 0 && bytes == held_bytes;
+}
+
 static struct memory_step next_of_pool(struct client_pool *pool, void *owner, uint64_t now_ms)
 {
     LIST_FOREACH (at, &pool->waiting) {
         struct memory_claim *claim = CP_CONTAINER_OF(at, struct memory_claim, waiting);
-        if (now_ms < pool->refused_until_ms && claim->need.new_bytes >= pool->refused_bytes)
-            continue;
         size_t held_bytes = atomic_load(&pool->held_bytes);
-        if (!fits_beside(claim, held_bytes)) {
-            if (!fits_beside(claim, num_excess(held_bytes, pool->stalled_bytes)))
-                break; /* cutting would not help yet */
+        if (now_ms < pool->skipped_until_ms && claim->need.new_bytes >= pool->skipped_bytes)
+            continue;
+        bool exceeds = at == pool->waiting.next && is_gridlocked(pool, held_bytes);
+        if (exceeds || fits_beside(claim, held_bytes)) {
+            if (claim->owner != owner)
+                return (struct memory_step){MEMORY_WAKE, .owner = claim->owner};
+            if (grant(claim, exceeds ? SIZE_MAX : limit_for(claim))) {
+                leave_queue(claim);
+                pool->blocked_ms = 0;
+                return (struct memory_step){MEMORY_GRANTED, .claim = claim};
+            }
+            note_refusal(claim);
+        } else if (fits_beside(claim, num_excess(held_bytes, pool->stalled_bytes))) {
             return cut_largest(pool, 1, owner);
+        } else if (now_ms >= pool->skipped_until_ms) {
+            if (pool->blocked_ms == 0)
+                pool->blocked_ms = now_ms;
+            if (now_ms < pool->blocked_ms + BLOCKED_MS)
+                break;
         }
-        if (claim->owner != owner)
-            return (struct memory_step){MEMORY_WAKE, .owner = claim->owner};
-        if (grant(claim)) {
-            leave_queue(claim);
-            return (struct memory_step){MEMORY_GRANTED, .claim = claim};
-        }
-        note_refusal(claim, now_ms);
+        let_smaller_pass(claim, now_ms);
     }
     return (struct memory_step){MEMORY_NOTHING};
 }

@@ -4,10 +4,12 @@
  * arrival. If stalled clients hold what it needs, the one that holds the most is cut.
  *
  * Each stage of a request has its own pool, and a request waits for a later pool only. So it never
- * holds what an earlier request is waiting for, and slow readers never make a write wait.
+ * holds what an earlier request is waiting for, and reads never make a write wait.
  *
- *     body ─► write, until its response is sent
- *        └──► read
+ *     body ─► write ─► response
+ *                      of a write or a read
+ *
+ * The exception is a body that comes slowly, and so is claimed in steps. Such claims go first.
  *
  * The module has no clock and wakes nobody: the threads that own the claims ask client_memory_next.
  * A claim belongs to its owner's thread, and all else is for any thread. */
@@ -40,9 +42,10 @@ struct client_memory {
         /* Under the lock: */
         struct list waiting, stalled; /* claims */
         size_t stalled_bytes;
-        /* The process had no room for so many new bytes. Until then, smaller claims go ahead. */
-        size_t refused_bytes;
-        uint64_t refused_until_ms;
+        uint64_t blocked_ms; /* since when the first claim has not fitted; 0: it has */
+        /* Until that time, claims with fewer new bytes go ahead of the others. */
+        size_t skipped_bytes;
+        uint64_t skipped_until_ms;
     } pools[POOLS];
     bool stalled_are_in_the_way; /* without them, the process would have room for a claim */
 };
@@ -88,7 +91,7 @@ struct memory_claim {
     struct memory_hold hold;
     void *owner;             /* stands for its thread */
     struct memory_need need; /* that was refused last */
-    uint64_t arrival;
+    uint64_t rank;           /* in the queue */
     bool waits;
     size_t stalled_bytes;
     struct list waiting, stalled;
@@ -97,7 +100,8 @@ struct memory_claim {
 /* Returns true if the claim now has what it needs. Otherwise it keeps what it had, and may wait.
  * A claim that has memory cannot change its pool. */
 bool memory_claim(struct memory_claim *claim, struct memory_need need) CP_MUST_CHECK;
-/* The claim keeps BYTES that exist already, whether they fit or not. */
+/* The claim keeps BYTES that exist already, whether they fit or not. That of a write moves to the
+ * pool of reads if it fits there, because its response may be read slowly. */
 void memory_claim_resize(struct memory_claim *claim, size_t bytes);
 /* Lets the claim wait for claim->need, after all claims with a lower ARRIVAL. Returns true if no
  * claim was waiting before. */

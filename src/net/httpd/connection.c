@@ -265,9 +265,9 @@ void conn_on_notify(void *daemon, struct MHD_Connection *mhd, void **context,
 
 /* ---- time limits ---- */
 
-/* Bytes of the response that the client has, as far as the kernel knows. */
-static uint64_t received_bytes(const struct conn *c)
+uint64_t httpd_received_bytes(struct httpd_conn *conn)
 {
+    const struct conn *c = conn_of(conn);
     int queued = 0;
 
     if (ioctl(c->pub.fd, SIOCOUTQ, &queued) < 0 || (uint64_t)queued > c->sent_bytes)
@@ -285,7 +285,7 @@ static void cut_slow(struct conn *c, unsigned timeout_s)
             conn_end_input(c);
     } else if (overtime_s > 0 && response_has_unsent(c) &&
                (now_s - c->pub.moved_s > timeout_s ||
-                (!c->live && overtime_s > received_bytes(c) / LIMIT_RATE))) {
+                (!c->live && overtime_s > httpd_received_bytes(&c->pub) / LIMIT_RATE))) {
         c->pub.timed_out = true;
         httpd_close(&c->pub);
     }

@@ -142,6 +142,8 @@ void httpd_respond(struct httpd_conn *conn, const struct httpd_response *r,
 void httpd_stream(struct httpd_conn *conn, const struct httpd_response *r, uint64_t length);
 /* There is more after HTTPD_WAIT. Harmless at any other time outside on_room. */
 void httpd_stream_wake(struct httpd_conn *conn);
+/* The bytes of the response that the client has received, as far as the kernel knows. */
+uint64_t httpd_received_bytes(struct httpd_conn *conn);
 /* Is the stream held up by its client? */
 bool httpd_stream_is_stalled(struct httpd_conn *conn);
 /* In on_head or on_body: refuses a malformed request as Go's server does, and closes. The body is

@@ -66,7 +66,7 @@ static struct api_request request_of(struct request *k)
 static void propose(struct request *k, struct proposal *p)
 {
     struct worker *w = k->worker;
-    bool is_unwanted = k->waits_since_ns != 0 && httpd_input_has_ended(k->conn);
+    bool is_unwanted = k->first_wait_ns != 0 && httpd_input_has_ended(k->conn);
 
     request_drop_body(k);
     p->owner = k;

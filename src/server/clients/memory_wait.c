@@ -1,13 +1,15 @@
 #include "server/clients/memory_wait.h"
 
 #include "base/log.h"
+#include "base/num.h"
 
-/* A client that has moved nothing at so many looks in a row is quiet. Counting looks instead of
- * time keeps a pause of this process from being blamed on the client. */
-#define QUIET_LOOKS 4
-/* It has stalled if it is quiet, and has moved nothing for so long. */
-#define STALLED_S     1
-#define STALLED_LOOKS (STALLED_S * 1000 / MEMORY_LOOK_MS)
+/* Counting looks instead of time keeps a pause of this process from being blamed on a client. */
+#define LOOKS_IN(ms) ((ms) / MEMORY_LOOK_MS)
+#define SLOW_BODY_MS 200 /* a body that takes longer keeps only the memory that it has filled */
+/* A client has stalled if it has moved nothing for so long. A reader gets longer, because the
+ * kernel reports its progress in large steps. */
+#define STALLED_SENDER_MS 1000
+#define STALLED_READER_MS 2000
 
 bool memory_wait_begin(struct request *k, struct memory_claim *claim)
 {
@@ -16,9 +18,10 @@ bool memory_wait_begin(struct request *k, struct memory_claim *claim)
 
     if (k->wait_is_over || w->loop.draining)
         return false;
-    if (k->waits_since_ns == 0)
-        k->waits_since_ns = now_ns;
-    if (!memory_claim_wait(claim, k->waits_since_ns))
+    if (k->first_wait_ns == 0)
+        k->first_wait_ns = now_ns;
+    k->wait_ns = now_ns;
+    if (!memory_claim_wait(claim, k->first_wait_ns))
         return true;
     for (unsigned i = 0; i < w->server->n_workers; i++) /* each must look for stalled clients */
         mailbox_wake(&w->server->workers[i]->loop.mailbox);
@@ -42,38 +45,46 @@ static bool must_give_up(struct request *k, uint64_t now_ns)
     bool is_impatient = k->is_own_client || k->is_go_client;
     uint64_t patience_ms = is_impatient ? LIMIT_MEMORY_SHORT_WAIT_MS : LIMIT_MEMORY_WAIT_MS;
 
-    return now_ns > k->waits_since_ns + patience_ms * NS_PER_MS || k->worker->loop.draining ||
+    return now_ns + k->waited_ns > k->wait_ns + patience_ms * NS_PER_MS ||
+           k->worker->loop.draining ||
            (k->conn->input_ended && claim_of(k)->need.pool != POOL_READS);
 }
 
-/* Grows whenever the client sends or takes something. */
+/* Changes whenever the client sends or takes something. */
 static uint64_t progress_of(const struct request *k)
 {
-    return k->conn->body_bytes + k->conn->moved_s;
+    return k->conn->stage == HTTPD_BODY ? k->conn->body_bytes : httpd_received_bytes(k->conn);
 }
 
 static bool has_stalled(const struct request *k)
 {
-    if (k->conn->stage == HTTPD_WAITING || k->progress != progress_of(k))
-        return false;
-    return k->quiet_looks >= STALLED_LOOKS ||
-           (k->quiet_looks >= QUIET_LOOKS && k->worker->loop.now_s - k->conn->moved_s > STALLED_S);
+    unsigned limit_ms = k->conn->stage == HTTPD_BODY ? STALLED_SENDER_MS : STALLED_READER_MS;
+
+    return k->conn->stage != HTTPD_WAITING && k->quiet_looks >= LOOKS_IN(limit_ms) &&
+           k->progress == progress_of(k);
 }
 
 static void look_for_stall(struct request *k)
 {
     struct memory_claim *claim = claim_of(k);
 
-    k->quiet_looks = k->progress == progress_of(k) ? k->quiet_looks + 1 : 0;
-    k->progress = progress_of(k);
-    if (k->conn->stage == HTTPD_BODY && k->quiet_looks >= QUIET_LOOKS)
-        memory_claim_resize(claim, k->body.len); /* it claims the rest again when that comes */
+    if (k->conn->stage == HTTPD_BODY && claim->hold.bytes > 0 &&
+        ++k->body_looks == LOOKS_IN(SLOW_BODY_MS)) {
+        k->is_slow = true;
+        memory_claim_resize(claim, k->body.len);
+    }
 
     size_t bytes = claim->hold.bytes + k->piece.bytes;
 
     if (k->listing != NULL)
         bytes += api_listing_held_bytes(k->listing);
-    memory_claim_stall(claim, has_stalled(k) ? bytes : 0);
+    if (bytes > 0 && k->conn->stage != HTTPD_WAITING) {
+        uint64_t progress = progress_of(k);
+
+        k->quiet_looks = progress == k->progress ? k->quiet_looks + 1 : 0;
+        k->progress = progress;
+    }
+    memory_claim_stall(claim, bytes > 0 && has_stalled(k) ? bytes : 0);
 }
 
 /* Ends the waits that are over, and notes who has stalled. */
@@ -130,8 +141,10 @@ static struct request *next_that_goes_on(struct worker *w, uint64_t now_ns)
 
         struct request *k = request_of(step.claim);
 
-        if (step.action == MEMORY_GRANTED)
+        if (step.action == MEMORY_GRANTED) {
+            k->waited_ns += num_excess(now_ns, k->wait_ns);
             return k;
+        }
         if (has_stalled(k)) /* still, since the last look */
             cut(k);
     }

@@ -4,7 +4,7 @@
 #include "base/num.h"
 #include "data/auth/basic.h"
 
-#define CHUNKED_BODY_BYTES MIB /* are claimed at first for a body of unknown length */
+#define BODY_STEP_BYTES 131072 /* are claimed ahead for a body that is slow, or of unknown length */
 
 struct request *request_new(struct httpd_conn *conn)
 {
@@ -27,16 +27,18 @@ void request_drop_body(struct request *k)
     buf_fini(&k->body);
 }
 
-/* Claims the whole body at once, because a body that waits half read keeps others from ending. It
- * must also leave room for a decoded copy. */
+/* Claims the whole body at once if it can, because many bodies that are half read keep each other
+ * from ending. It must also leave room for a decoded copy. */
 static bool claim_body(struct request *k)
 {
-    size_t bytes = num_max(k->announced_bytes, k->conn->body_bytes);
+    size_t received_bytes = k->conn->body_bytes;
+    size_t bytes = k->announced_bytes > 0 ? k->announced_bytes : LIMIT_FORM_BYTES;
 
-    if (bytes <= num_max(k->body_memory.hold.asked_bytes, MEMORY_CLAIM_SMALL))
+    if (received_bytes <= k->body_memory.hold.asked_bytes ||
+        num_max(received_bytes, k->announced_bytes) <= MEMORY_CLAIM_SMALL)
         return true;
-    if (k->announced_bytes == 0)
-        bytes = num_min(num_max(2 * bytes, CHUNKED_BODY_BYTES), LIMIT_FORM_BYTES);
+    if (k->is_slow || k->announced_bytes == 0)
+        bytes = num_min(bytes, received_bytes + BODY_STEP_BYTES);
     return memory_claim(&k->body_memory,
                         (struct memory_need){POOL_BODIES, bytes, 2 * bytes - k->body.len});
 }

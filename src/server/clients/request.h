@@ -37,11 +37,14 @@ struct request {
 
     /* For the body, until it is dropped. And for the write or the read, and its response. */
     struct memory_claim body_memory, work_memory;
-    uint64_t waits_since_ns; /* monotonic: when it first had to wait for memory; 0: never */
+    uint64_t first_wait_ns; /* monotonic: when it first had to wait for memory; 0: never */
+    uint64_t wait_ns;       /* the same for its present wait */
+    uint64_t waited_ns;     /* in its earlier waits */
     bool wait_is_over;
     struct list place; /* in the worker's waits_over */
     uint64_t progress; /* of its client, at the last look */
-    unsigned quiet_looks;
+    unsigned quiet_looks, body_looks; /* without progress; and since its body was first granted */
+    bool is_slow;                     /* its body is claimed in steps */
 
     enum api_counted counted;
     int status;        /* of the reply that is on its way; 0: none yet */

@@ -16,6 +16,7 @@ static void setup(void)
 {
     memory_budget_init(&budget, MIB * MIB); /* the size of the process never matters */
     budget.spare_bytes = SPARE_BYTES;
+    now_ms = 1;
     for (unsigned i = 0; i < CLAIMS; i++)
         claims[i] = (struct memory_claim){.hold.budget = &budget, .owner = &me};
 }
@@ -109,13 +110,43 @@ TEST(a_claim_that_gives_up_lets_the_next_go)
     expect(MEMORY_GRANTED, &claims[2]);
 }
 
-TEST(bodies_that_have_begun_can_end)
+TEST(bodies_that_have_begun_go_first_and_can_all_end)
 {
-    for (unsigned i = 0; i < 4; i++)
+    for (unsigned i = 0; i < 8; i++)
+        ck_assert(ask(i, POOL_BODIES, MIB));
+    ck_assert(!ask(8, POOL_BODIES, MIB));
+    for (unsigned i = 0; i < 8; i++)
         ck_assert(ask(i, POOL_BODIES, 2 * MIB));
-    ck_assert(!ask(4, POOL_BODIES, MIB) && !ask(0, POOL_BODIES, 10 * MIB));
-    memory_claim_give_up(&claims[4]);
+    for (unsigned i = 0; i < 8; i++) {
+        expect(MEMORY_NOTHING, NULL); /* this one may still end */
+        ck_assert(!ask(i, POOL_BODIES, 3 * MIB));
+    }
     expect(MEMORY_GRANTED, &claims[0]);
+    expect(MEMORY_NOTHING, NULL);
+    memory_claim_end(&claims[0]);
+    expect(MEMORY_GRANTED, &claims[1]);
+}
+
+TEST(a_claim_that_stays_blocked_lets_smaller_ones_pass_now_and_then)
+{
+    ck_assert(ask(0, POOL_BODIES, 5 * MIB) && !ask(1, POOL_BODIES, 4 * MIB));
+    for (unsigned i = 2; i < 4; i++) {
+        ck_assert(!ask(i, POOL_BODIES, MIB));
+        now_ms += 1000;
+        expect(MEMORY_NOTHING, NULL);
+        now_ms += 1000;
+        expect(MEMORY_GRANTED, &claims[i]);
+    }
+}
+
+TEST(the_response_of_a_write_makes_room_for_the_next_if_it_fits_among_the_reads)
+{
+    ck_assert(ask(0, POOL_WRITES, 9 * MIB) && !ask(1, POOL_WRITES, 9 * MIB));
+    memory_claim_resize(&claims[0], 9 * MIB);
+    expect(MEMORY_GRANTED, &claims[1]);
+    ck_assert(!ask(2, POOL_WRITES, 9 * MIB));
+    memory_claim_resize(&claims[1], 9 * MIB);
+    expect(MEMORY_NOTHING, NULL);
 }
 
 TEST(the_stalled_client_that_holds_the_most_is_cut_and_no_other)

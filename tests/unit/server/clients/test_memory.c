@@ -194,6 +194,23 @@ TEST(a_body_that_pauses_holds_only_what_has_come)
     ck_assert_int_eq(end_write(slow), 201);
 }
 
+TEST(a_body_that_trickles_holds_little_more_than_what_has_come)
+{
+    size_t sent_bytes = 20000;
+    int slow = begin_upload(PATIENT, MIB / 4 * 3, sent_bytes), fd;
+
+    UNTIL(held_bytes(POOL_BODIES) > 0);
+    fd = begin_upload(PATIENT, MIB / 2, 20000);
+    for (; held_bytes(POOL_BODIES) == MIB / 4 * 3; sent_bytes++) {
+        send_letters(slow, 1);
+        usleep(1000);
+    }
+    send_letters(slow, MIB / 4 * 3 - sent_bytes);
+    send_letters(fd, MIB / 2 - 20000);
+    ck_assert_int_eq(end_write(fd), 201);
+    ck_assert_int_eq(end_write(slow), 201);
+}
+
 TEST(a_stalled_upload_is_refused_when_another_needs_its_memory)
 {
     int slow = begin_upload(PATIENT, MIB / 4 * 3, MIB / 4 * 3 - 1);
