@@ -82,20 +82,26 @@ def statuses(m, requests, send):
 
 
 def test_no_room_for_bodies():
-    """A large upload holds most of the memory for bodies, and all later bodies wait after a second one, which does not fit."""
+    """Two uploads take all memory for bodies, and move often enough not to count as stalled."""
     def ask(method, path, body):
         return m.ask(method, path, body, {**(JSON if isinstance(body, dict) else FORM), **IMPATIENT})
 
-    def ask_beside_uploads(*request):
+    def send_chunks(uploads, size):
+        for upload in uploads:
+            upload.sendall(b"%x\r\n%s\r\n" % (size, b"v" * size))
+        time.sleep(0.01)
+
+    def ask_beside_uploads():
         with m.connect() as first, m.connect() as second:
-            for upload, size in (first, 7000000), (second, 20000):
-                upload.sendall(b"PUT /v2/keys/slow?raw HTTP/1.1\r\nHost: a\r\nAccept: */*\r\nContent-Length: 9500000\r\n\r\n" + b"v" * size)
-            with looping([Loop(lambda: (first.sendall(b"v"), time.sleep(0.01)))]):  # so that it does not count as stalled
-                return ask(*request)
+            for upload in first, second:
+                upload.sendall(b"PUT /v2/keys/slow?raw HTTP/1.1\r\nHost: a\r\nAccept: */*\r\nTransfer-Encoding: chunked\r\n\r\n")
+            send_chunks([first, second], 5000000)
+            with looping([Loop(send_chunks, [first, second], 1)]):
+                is_full = any(503 in statuses(m, [("PUT", "/v2/keys/probe?raw", LARGE)], ask) for _ in range(20))
+                return is_full and statuses(m, requests, ask)
     with member("--max-memory", "64M") as m:
         requests = writes(m)
-        wait_for(lambda: 503 in statuses(m, [("PUT", "/v2/keys/probe?raw", LARGE)], ask_beside_uploads), "the uploads leave room")
-        statuses(m, requests, ask_beside_uploads)
+        wait_for(ask_beside_uploads, "the uploads leave room")
 
 
 def fill(m):
