@@ -1,0 +1,254 @@
+#!/usr/bin/env python3
+# suites: slow
+"""Short memory makes work wait, and fails none. A cell of this table is a load (short_memory_loads.py) with one --max-memory, on a
+single member or through a follower of three. Each cell has new members. Its line shows the failed requests, the lost watches, the
+acknowledged values that an older write has replaced, the peak size of the largest member, and the longest wait of a small write."""
+import argparse
+import asyncio
+import collections
+import contextlib
+import fnmatch
+import json
+import os
+import pathlib
+import resource
+import signal
+import sys
+import time
+
+from short_memory_clients import Connection
+from short_memory_loads import LOADS, fits
+
+from lib.client import Client
+from lib.cluster import Cluster
+from lib.harness import wait_for
+from lib.loop import Loop
+from lib.member import Proxy
+
+Cell = collections.namedtuple("Cell", "name load limit_mib members")
+CELLS = [Cell("%s/%s/%s" % (load.name, limit, place), load, limit_mib, members)
+         for load in LOADS
+         for limit, limit_mib in (("64M", 64), ("256M", 256), ("1G", 1024))
+         for place, members in (("single", 1), ("follower", 3))
+         if fits(load, limit_mib, members)]
+# Each of these is so little work that even a busy machine does it in a small part of the time that a request may wait.
+USUAL_CELLS = [
+    "writers-150x20K-text-*/64M/*",
+    "writers-20x200K-text-existing/64M/*",
+    "writers-20x1M-text-existing/64M/single",
+]
+COUNTS = "failed", "lost", "replaced"
+LAUNCHED_AHEAD = 3  # clusters that elect their leader while an earlier cell runs
+
+
+class Site:
+    """The members of a cell, and what their clients have seen."""
+
+    def __init__(self, cell, program):
+        self.cell, self.limit_mib, self.program = cell, cell.limit_mib, program
+        self.cluster = Cluster(cell.members, "--max-memory", "%dM" % cell.limit_mib, "--workers", "2")
+        self.members = list(self.cluster.all)
+        self.member = self.server = None  # clients talk to the server, which is that member or a proxy
+        self.connections, self.small_writes = [], None
+        self.requests, self.failures, self.lost, self.replaced, self.waits_s = 0, collections.Counter(), 0, 0, [0]
+        for m in self.members:
+            m.program, m.flags = program, []  # the default timeouts
+        self.cluster.launch()
+
+    def close(self):
+        for connection in self.connections:
+            connection.close()
+        for m in self.cluster.all:
+            if m.process:
+                m.kill()
+        self.cluster.__exit__(None)
+
+    def wait_ready(self):
+        for m in self.members:
+            m.wait_healthy()
+        leader = self.cluster.leader()
+        self.member = self.server = next((m for m in self.members if m is not leader), leader)
+        if self.cell.load.has_proxy:
+            self.server = Proxy(of=self.members, top=self.cluster.top, name="proxy", program=self.program)
+            self.cluster.all.append(self.server)
+            self.server.launch().serves()
+            self.server.knows(self.members)
+
+    def connect(self, server=None, **how):
+        self.connections.append(Connection(server or self.server, **how))
+        return self.connections[-1]
+
+    async def prepare(self, requests):
+        """Sends them one after another, before the load begins, and retries those that are refused."""
+        connection = self.connect()
+        for request in requests:
+            for _ in range(20):
+                if (status := await connection.ask(request)) in (200, 201):
+                    break
+                await asyncio.sleep(0.1)
+            else:
+                self.count("preparation", status)
+
+    def count(self, what, outcome):
+        """OUTCOME is an HTTP status, or says what else has happened."""
+        self.requests += 1
+        if outcome not in (200, 201):
+            self.failures["%s %s" % (what, outcome)] += 1
+
+    async def at_once(self, clients):
+        """Runs these coroutines. The member is frozen while they begin to send, so that it gets their requests together however
+        slow this script is. Small writes go on from then until the end of the cell."""
+        self.member.signal(signal.SIGSTOP)
+        tasks = asyncio.gather(*clients)
+        for _ in range(3):  # a turn of the event loop for each task between a client and its first bytes
+            await asyncio.sleep(0)
+        self.member.signal(signal.SIGCONT)
+        self.start_small_writes()
+        return await tasks
+
+    def start_small_writes(self):
+        """They have their own thread, so that their waits do not include those for the other clients."""
+        def write():
+            begin = time.monotonic()
+            statuses.append(client.try_ask("PUT", "/v2/keys/small", "value=x").status or "cut")
+            self.waits_s.append(time.monotonic() - begin)
+            time.sleep(0.02)
+
+        def finish():
+            loop.finish()
+            client.kept.close()
+            for status in statuses:
+                if status not in (200, 201):
+                    self.count("small write", status)
+        if not self.small_writes:
+            client, statuses, loop = Client(self.member.url, keep=True), [], Loop(write)
+            self.small_writes = finish
+            loop.start()
+
+    def has_crashed(self):
+        return self.cluster.running() != self.cluster.all
+
+    def settle(self):
+        """Waits until each member has applied all that was proposed."""
+        for m in self.members:
+            client = Client(m.url)
+            wait_for(lambda: self.has_crashed() or client.read("/v2/keys/?quorum=true&keys"), m.name + " does not catch up")
+
+    def measure(self):
+        self.wait_ready()
+        begin = time.monotonic()
+        try:
+            asyncio.run(self.cell.load.run(self))
+        except (OSError, AssertionError):
+            if not self.has_crashed():
+                raise
+        finally:
+            if self.small_writes:
+                self.small_writes()
+        seconds = time.monotonic() - begin
+        self.settle()
+        peak_kib = max((m.resident_kib("VmHWM") for m in self.members if m.is_running()), default=0)
+        for m in self.cluster.all:
+            if not m.is_running():
+                sys.stderr.write("%s ended with %d:\n%s\n" % (m.name, m.process.returncode, m.log()[-2000:]))
+        return {"cell": self.cell.name, "program": os.path.basename(self.program), "crashed": self.has_crashed(),
+                "requests": self.requests, "failed": self.failures.total(), "failures": self.failures, "lost": self.lost,
+                "replaced": self.replaced, "peak_mib": round(peak_kib / 1024, 1), "limit_mib": self.limit_mib,
+                "wait_ms": round(max(self.waits_s) * 1000), "seconds": round(seconds, 1)}
+
+
+def measure(cells, program):
+    """Yields the result of each cell."""
+    sites, left = collections.deque(), collections.deque(cells)
+    try:
+        while sites or left:
+            while left and len(sites) <= LAUNCHED_AHEAD:
+                sites.append(Site(left.popleft(), program))
+            with contextlib.closing(sites.popleft()) as site:
+                yield site.measure()
+    finally:
+        for site in sites:
+            site.close()
+
+
+def is_broken(result):
+    return result["crashed"] or result["peak_mib"] > result["limit_mib"]
+
+
+def regressions(result, releases):
+    """Says how RESULT is worse than the same cell of any release. Waits vary, so only one that is far longer counts."""
+    found = []
+    for old in (release[result["cell"]] for release in releases if result["cell"] in release):
+        fields = [field for field in COUNTS if result[field] > old[field]]
+        if result["wait_ms"] > 2 * old["wait_ms"] + 1000:
+            fields.append("wait_ms")
+        if fields:
+            found.append("WORSE than %s (%s%s)" % (old["program"], ", ".join("%s %d" % (field, old[field]) for field in fields),
+                                                   ", but it broke the limit" * is_broken(old)))
+    return found
+
+
+def line_of(result, releases):
+    notes = ["CRASHED" if result["crashed"] else "EXCEEDS THE LIMIT"] * is_broken(result)
+    notes += ["%s: %d" % failure for failure in sorted(result["failures"].items())] + regressions(result, releases)
+    figures = "%(cell)-52s %(failed)4d/%(requests)-4d %(lost)4d %(replaced)8d %(peak_mib)8.0f %(wait_ms)7d %(seconds)7.1f  " % result
+    return (figures + "; ".join(notes)).rstrip()
+
+
+def read_results(path):
+    results = map(json.loads, pathlib.Path(path).read_text(encoding="utf-8").splitlines())
+    return {result["cell"]: result for result in results}
+
+
+def parse_options():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("cells", nargs="*", help="parts of names, in which * stands for anything, such as 'writers-150*/64M'")
+    parser.add_argument("--all", action="store_true", help="run all cells, which takes minutes")
+    parser.add_argument("--list", action="store_true", help="only print the names of the cells")
+    parser.add_argument("--program", default=os.environ.get("COPSE"), help="the copse that serves (default: $COPSE)")
+    parser.add_argument("--save", metavar="FILE", default=os.devnull, help="write the results there, as JSON lines")
+    parser.add_argument("--compare", metavar="FILE", type=read_results, action="append", default=[],
+                        help="the saved results of a release; repeatable")
+    parser.add_argument("--show", metavar="FILE", type=read_results, help="print these saved results, and run nothing")
+    options = parser.parse_args()
+    patterns = options.cells or ([""] if options.all or options.show else USUAL_CELLS)
+    chosen = {pattern: [cell for cell in CELLS if fnmatch.fnmatchcase(cell.name, "*%s*" % pattern)] for pattern in patterns}
+    for pattern, cells in chosen.items():
+        if not cells:
+            parser.error("no cell matches %s. --all --list prints their names" % pattern)
+    if not (options.program or options.list or options.show):
+        parser.error("name the program with --program or COPSE")
+    options.is_usual = patterns is USUAL_CELLS
+    options.cells = [cell for cell in CELLS if any(cell in cells for cells in chosen.values())]
+    return options
+
+
+def main():
+    options, results = parse_options(), []
+    if options.list:
+        print("\n".join(cell.name for cell in options.cells))
+        return 0
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    if options.show:
+        source = (options.show[cell.name] for cell in options.cells if cell.name in options.show)
+    else:
+        source = measure(options.cells, options.program)
+    print("%-52s    failed lost replaced peak MiB wait ms seconds" % "cell")
+    with open(options.save, "w", encoding="utf-8") as saved, contextlib.closing(source):
+        for result in source:
+            results.append(result)
+            print(line_of(result, options.compare), flush=True)
+            print(json.dumps(result), file=saved, flush=True)
+    faults = {"cells that crash or exceed the limit": sum(map(is_broken, results)),
+              "failed writes in the cells of writers alone": sum(r["failed"] for r in results if r["cell"].startswith("writers-")),
+              "acknowledged values that an older write has replaced": sum(r["replaced"] for r in results)}
+    if options.compare:
+        faults["cells that are worse than with a release"] = sum(bool(regressions(r, options.compare)) for r in results)
+    if options.is_usual:
+        faults["cells with a failed request or a lost watch"] = sum(bool(r["failed"] or r["lost"]) for r in results)
+    print("%d cells" % len(results), *("%s: %d" % fault for fault in faults.items()), sep="\n")
+    return 1 if any(faults.values()) else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
