@@ -21,9 +21,10 @@ from short_memory_loads import LOADS, fits
 
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.harness import wait_for
+from lib.harness import needs, wait_for
 from lib.loop import Loop
 from lib.member import Proxy
+from lib.released_program import released_program
 
 Cell = collections.namedtuple("Cell", "name load limit_mib members")
 CELLS = [Cell("%s/%s/%s" % (load.name, limit, place), load, limit_mib, members)
@@ -37,22 +38,21 @@ USUAL_CELLS = [
     "writers-20x200K-text-existing/64M/*",
     "writers-20x1M-text-existing/64M/single",
 ]
-COUNTS = "failed", "lost", "replaced"
 LAUNCHED_AHEAD = 3  # clusters that elect their leader while an earlier cell runs
 
 
 class Site:
     """The members of a cell, and what their clients have seen."""
 
-    def __init__(self, cell, program):
-        self.cell, self.limit_mib, self.program = cell, cell.limit_mib, program
+    def __init__(self, cell, programs):
+        self.cell, self.limit_mib, self.programs = cell, cell.limit_mib, programs
         self.cluster = Cluster(cell.members, "--max-memory", "%dM" % cell.limit_mib, "--workers", "2")
         self.members = list(self.cluster.all)
         self.member = self.server = None  # clients talk to the server, which is that member or a proxy
         self.connections, self.small_writes = [], None
         self.requests, self.failures, self.lost, self.replaced, self.waits_s = 0, collections.Counter(), 0, 0, [0]
         for m in self.members:
-            m.program, m.flags = program, []  # the default timeouts
+            m.program, m.flags = programs["server"], []  # the default timeouts
         self.cluster.launch()
 
     def close(self):
@@ -69,7 +69,7 @@ class Site:
         leader = self.cluster.leader()
         self.member = self.server = next((m for m in self.members if m is not leader), leader)
         if self.cell.load.has_proxy:
-            self.server = Proxy(of=self.members, top=self.cluster.top, name="proxy", program=self.program)
+            self.server = Proxy(of=self.members, top=self.cluster.top, name="proxy", program=self.programs["server"])
             self.cluster.all.append(self.server)
             self.server.launch().serves()
             self.server.knows(self.members)
@@ -90,10 +90,11 @@ class Site:
                 self.count("preparation", status)
 
     def count(self, what, outcome):
-        """OUTCOME is an HTTP status, or says what else has happened."""
+        """OUTCOME is an HTTP status, or says what else has happened. Returns whether it is a success."""
         self.requests += 1
         if outcome not in (200, 201):
-            self.failures["%s %s" % (what, outcome)] += 1
+            self.failures["%s: %s" % (what, outcome)] += 1
+        return outcome in (200, 201)
 
     async def at_once(self, clients):
         """Runs these coroutines. The member is frozen while they begin to send, so that it gets their requests together however
@@ -151,19 +152,30 @@ class Site:
         for m in self.cluster.all:
             if not m.is_running():
                 sys.stderr.write("%s ended with %d:\n%s\n" % (m.name, m.process.returncode, m.log()[-2000:]))
-        return {"cell": self.cell.name, "program": os.path.basename(self.program), "crashed": self.has_crashed(),
+        return {"cell": self.cell.name, "program": os.path.basename(self.programs["server"]), "crashed": self.has_crashed(),
                 "requests": self.requests, "failed": self.failures.total(), "failures": self.failures, "lost": self.lost,
                 "replaced": self.replaced, "peak_mib": round(peak_kib / 1024, 1), "limit_mib": self.limit_mib,
-                "wait_ms": round(max(self.waits_s) * 1000), "seconds": round(seconds, 1)}
+                "wait_ms": round(max(self.waits_s) * 1000), "seconds": round(seconds, 1), "load_average": round(os.getloadavg()[0])}
 
 
-def measure(cells, program):
+def find_programs(options):
+    """The paths of the server, and of those clients that the cells need."""
+    programs, clients = {"server": options.program}, {cell.load.client for cell in options.cells}
+    if "copse" in clients:
+        programs["copse"] = options.client or released_program("1.6.0")
+    if "etcdctl" in clients:
+        needs("etcdctl")
+        programs["etcdctl"] = "etcdctl"
+    return programs
+
+
+def measure(cells, programs):
     """Yields the result of each cell."""
     sites, left = collections.deque(), collections.deque(cells)
     try:
         while sites or left:
             while left and len(sites) <= LAUNCHED_AHEAD:
-                sites.append(Site(left.popleft(), program))
+                sites.append(Site(left.popleft(), programs))
             with contextlib.closing(sites.popleft()) as site:
                 yield site.measure()
     finally:
@@ -175,22 +187,29 @@ def is_broken(result):
     return result["crashed"] or result["peak_mib"] > result["limit_mib"]
 
 
+def harm_of(result):
+    """Each kind of request has its own count, so that fewer failed writes cannot hide more failed reads."""
+    harm = collections.Counter(lost=result["lost"], replaced=result["replaced"])
+    for failure, count in result["failures"].items():
+        harm[failure.partition(":")[0]] += count
+    return harm
+
+
 def regressions(result, releases):
     """Says how RESULT is worse than the same cell of any release. Waits vary, so only one that is far longer counts."""
     found = []
     for old in (release[result["cell"]] for release in releases if result["cell"] in release):
-        fields = [field for field in COUNTS if result[field] > old[field]]
+        figures = ["%s %d" % (kind, harm_of(old)[kind]) for kind in harm_of(result) - harm_of(old)]
         if result["wait_ms"] > 2 * old["wait_ms"] + 1000:
-            fields.append("wait_ms")
-        if fields:
-            found.append("WORSE than %s (%s%s)" % (old["program"], ", ".join("%s %d" % (field, old[field]) for field in fields),
-                                                   ", but it broke the limit" * is_broken(old)))
+            figures.append("wait %d ms" % old["wait_ms"])
+        if figures:
+            found.append("WORSE than %s (%s%s)" % (old["program"], ", ".join(figures), ", but it broke the limit" * is_broken(old)))
     return found
 
 
 def line_of(result, releases):
     notes = ["CRASHED" if result["crashed"] else "EXCEEDS THE LIMIT"] * is_broken(result)
-    notes += ["%s: %d" % failure for failure in sorted(result["failures"].items())] + regressions(result, releases)
+    notes += ["%d x %s" % (count, failure) for failure, count in sorted(result["failures"].items())] + regressions(result, releases)
     figures = "%(cell)-52s %(failed)4d/%(requests)-4d %(lost)4d %(replaced)8d %(peak_mib)8.0f %(wait_ms)7d %(seconds)7.1f  " % result
     return (figures + "; ".join(notes)).rstrip()
 
@@ -206,6 +225,7 @@ def parse_options():
     parser.add_argument("--all", action="store_true", help="run all cells, which takes minutes")
     parser.add_argument("--list", action="store_true", help="only print the names of the cells")
     parser.add_argument("--program", default=os.environ.get("COPSE"), help="the copse that serves (default: $COPSE)")
+    parser.add_argument("--client", metavar="PROGRAM", help="the copse that runs set, push and import (default: 1.6.0, built from git)")
     parser.add_argument("--save", metavar="FILE", default=os.devnull, help="write the results there, as JSON lines")
     parser.add_argument("--compare", metavar="FILE", type=read_results, action="append", default=[],
                         help="the saved results of a release; repeatable")
@@ -232,7 +252,7 @@ def main():
     if options.show:
         source = (options.show[cell.name] for cell in options.cells if cell.name in options.show)
     else:
-        source = measure(options.cells, options.program)
+        source = measure(options.cells, find_programs(options))
     print("%-52s    failed lost replaced peak MiB wait ms seconds" % "cell")
     with open(options.save, "w", encoding="utf-8") as saved, contextlib.closing(source):
         for result in source:
