@@ -37,6 +37,13 @@ USUAL_CELLS = [
     "writers-150x20K-text-*/64M/*",
     "writers-20x200K-text-existing/64M/*",
     "writers-20x1M-text-existing/64M/single",
+    "writers-20x200K-binary-new/64M/single",
+    "writers-500x20K-text-new/64M/single",
+    "watchers-reading-import/64M/single",
+    "watchers-polling-binary/64M/single",
+    "listings-reading/64M/single",
+    "backups-stopped/64M/single",
+    "past-reading/64M/single",
 ]
 LAUNCHED_AHEAD = 3  # clusters that elect their leader while an earlier cell runs
 

@@ -54,8 +54,8 @@ async def running(coroutines):
     try:
         yield tasks
     finally:
-        for task in tasks:
-            task.cancel()
+        while [task for task in tasks if task.cancel()]:  # before Python 3.12, wait_for can swallow a cancellation
+            await asyncio.wait(tasks, timeout=0.01)
         for task in tasks:
             with contextlib.suppress(asyncio.CancelledError):
                 await task
