@@ -5,6 +5,7 @@
 #include "api/routes.h"
 #include "api/target.h"
 #include "base/mem.h"
+#include "cluster/engine/status.h"
 
 /* Searched in this order: the busiest come first. */
 static const struct api_route *const features[] = {
@@ -30,10 +31,14 @@ static const struct api_route *find_route(struct span path, struct span *rest)
     return NULL;
 }
 
+static bool is_read(const struct api_request *rq)
+{
+    return rq->method == V2_M_GET || rq->method == V2_M_HEAD;
+}
+
 static bool admits(const struct api_route *r, const struct api_call *call, struct api_result *out)
 {
-    bool reads = call->rq->method == V2_M_GET || call->rq->method == V2_M_HEAD;
-    return r->access == ACCESS_BY_HANDLER || (r->access == ACCESS_PUBLIC && reads) ||
+    return r->access == ACCESS_BY_HANDLER || (r->access == ACCESS_PUBLIC && is_read(call->rq)) ||
            api_admit(call, &(struct grant_ask){.need = GRANT_ROOT}, out);
 }
 
@@ -59,6 +64,36 @@ static void not_found(const struct api *a, struct span path, struct api_reply *r
         buf_lit(&reply->headers, "Refresh: 0; url=ui/\r\n");
 }
 
+/* A member with other data is not meant here, because it admits nobody. */
+static bool is_stalled_read(const struct api_route *r, const struct api_call *call)
+{
+    const struct engine *e = call->api->engine;
+    return (r->flags & ROUTE_KEYS) != 0 && is_read(call->rq) && engine_turns_reads_away(e) &&
+           !engine_has_other_data(e);
+}
+
+/* Our own client avoids a sick member by itself, so it may still read at a stalled one. The reply
+ * names the sickness all the same, so that a proxy in between asks another member. */
+static void serve(const struct api_route *r, const struct api_call *call, struct api_result *out)
+{
+    bool is_stalled = is_stalled_read(r, call);
+    if (is_stalled && !call->rq->is_own_client) {
+        api_try_later(&out->reply, condition_reason(AILMENT_STALLED));
+    } else if (admits(r, call, out)) {
+        r->handle(call, out);
+        out->reply.is_probe = (r->flags & ROUTE_HEALTH) != 0;
+        if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)
+            out->counted = api_counted_as(call->rq->method);
+    }
+    if (is_stalled)
+        out->reply.sickness = condition_reason(AILMENT_STALLED);
+    if (out->outcome == API_READ) {
+        /* Only our own client is known to try another member after an error. */
+        out->read->holds_refusal = !call->rq->is_own_client;
+        out->read->precedes_write = !is_read(call->rq);
+    }
+}
+
 static void dispatch(struct api_call *call, struct api_result *out)
 {
     struct span path = call->path;
@@ -72,17 +107,9 @@ static void dispatch(struct api_call *call, struct api_result *out)
                     SPAN("a web page of another origin may not write here: allow it with --cors. "
                          "If it is this server's own page, the reverse proxy must pass on Host "
                          "with its port; in nginx: proxy_set_header Host $http_host"));
-    } else if (admits(r, call, out)) {
-        r->handle(call, out);
-        out->reply.is_probe = (r->flags & ROUTE_HEALTH) != 0;
-        if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)
-            out->counted = api_counted_as(call->rq->method);
+    } else {
+        serve(r, call, out);
     }
-    /* Only our own client is known to try another member after an error. */
-    if (out->outcome == API_READ)
-        out->read->holds_refusal = !call->rq->is_own_client;
-    else if (out->outcome == API_PROPOSE)
-        out->proposal->holds_refusal = !call->rq->is_own_client;
 }
 
 void api_handle(struct api *a, unsigned slot, const struct api_request *rq, struct api_result *out)
@@ -137,6 +164,8 @@ void api_read_reply(struct api *a, unsigned slot, const struct api_request *rq,
         api_try_later(&out->reply, done->refusal);
     else
         api_error(&out->reply, done->code, buf_as_span(&done->cause), done->refusal_index);
+    if (done->sickness != NULL)
+        out->reply.sickness = done->sickness;
     api_read_forget(&done);
 }
 

@@ -15,6 +15,7 @@ ERRORS = (OSError, http.client.HTTPException)
 
 class Response(collections.namedtuple("Response", "status body")):
     headers = {}
+    is_turned_away = False  # a sick member has broken it off after its body
 
     @property
     def text(self):
@@ -24,6 +25,19 @@ class Response(collections.namedtuple("Response", "status body")):
     def json(self):
         """None if the body is no JSON object or list."""
         return json.loads(self.body) if self.body[:1] in (b"{", b"[") else None
+
+
+def read_response(answer):
+    """Reads an HTTPResponse. Its body may lack its end only if the request was turned away."""
+    try:
+        response = Response(answer.status, answer.read())
+    except http.client.IncompleteRead as broken:
+        if "X-Copse-Sick" not in answer.headers:
+            raise
+        response = Response(answer.status, broken.partial)
+        response.is_turned_away = True
+    response.headers = answer.headers
+    return response
 
 
 def basic(user):
@@ -85,14 +99,12 @@ class Client:
         conn = self.kept or self.connection(timeout)
         try:
             conn.request(method, path, body.encode() if isinstance(body, str) else body, headers)
-            answer = conn.getresponse()
-            response = Response(answer.status, answer.read())
+            response = read_response(conn.getresponse())
         except ERRORS:
             conn.close()
             raise
         if not self.kept:
             conn.close()
-        response.headers = answer.headers
         return response
 
     def try_ask(self, *request, **how):

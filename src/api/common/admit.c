@@ -163,7 +163,9 @@ static bool identify(const struct api_call *call, const struct grant_ask *ask,
                      struct api_result *out)
 {
     if (engine_has_other_data(call->api->engine)) {
-        api_refuse_sick(call, condition_reason(AILMENT_OTHER_DATA), out);
+        api_try_later(&out->reply, condition_reason(AILMENT_OTHER_DATA));
+        if (ask->need != GRANT_BACKUP && engine_turns_reads_away(call->api->engine))
+            out->reply.sickness = condition_reason(AILMENT_OTHER_DATA);
         return false;
     }
     if (awaits_accounts(call)) {

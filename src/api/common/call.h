@@ -31,6 +31,7 @@ enum api_route_flags {
     ROUTE_HEALTH = 1u << 9,   /* also served with api.health_only */
     ROUTE_COUNTED = 1u << 10, /* counted by method in etcd's metrics of requests */
     ROUTE_GET_WRITES = 1u << 11,
+    ROUTE_KEYS = 1u << 12, /* a GET shows keys, which are old at a stalled member */
 };
 
 enum api_access {

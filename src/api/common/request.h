@@ -90,6 +90,10 @@ struct api_reply {
     unsigned n_results;
     struct span fixed; /* static bytes */
 
+    /* X-Copse-Sick: why another member would serve this request better, or NULL; static. It turns
+     * the request away, and clients then repeat it, so set it only if nothing was changed. */
+    const char *sickness;
+
     struct memory_hold memory; /* see api_reply_fits */
 };
 

@@ -189,6 +189,8 @@ void api_write_reply(struct proposal **p, struct api_reply *out)
     write->reply(write, out);
     if (done->code == V2_OK) /* from here on, nothing may replace the reply by a refusal */
         out->changed = true;
+    if (!out->changed) /* /new may have proposed the first of its two writes */
+        out->sickness = done->sickness;
     for (unsigned i = 0; i < done->txn.n; i++)
         event_unref(done->txn.results[i]);
     mem_free(done->txn.results);

@@ -90,11 +90,12 @@ static void keys_handle(const struct api_call *call, struct api_result *out)
 
 const struct api_route keys_routes[] = {
     {"/v2/keys", keys_handle, ACCESS_BY_HANDLER,
-     ROUTE_HEAD | ROUTE_GET | ROUTE_PUT | ROUTE_POST | ROUTE_DELETE | ROUTE_PATCH | ROUTE_BELOW,
+     ROUTE_HEAD | ROUTE_GET | ROUTE_PUT | ROUTE_POST | ROUTE_DELETE | ROUTE_PATCH | ROUTE_BELOW |
+         ROUTE_KEYS,
      KEYS_ALLOW},
     {"/v2/txn", txn_handle, ACCESS_BY_HANDLER, ROUTE_POST | ROUTE_COUNTED, "POST"},
     {"/v2/leases", leases_handle, ACCESS_BY_HANDLER,
-     ROUTE_GET | ROUTE_POST | ROUTE_PUT | ROUTE_DELETE | ROUTE_BELOW | ROUTE_COUNTED,
+     ROUTE_GET | ROUTE_POST | ROUTE_PUT | ROUTE_DELETE | ROUTE_BELOW | ROUTE_COUNTED | ROUTE_KEYS,
      "GET,POST,PUT,DELETE"},
     {0},
 };

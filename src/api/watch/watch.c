@@ -176,6 +176,6 @@ static void watch_handle(const struct api_call *call, struct api_result *out)
 }
 
 const struct api_route watch_routes[] = {
-    {"/v2/watch", watch_handle, ACCESS_BY_HANDLER, ROUTE_GET, "GET"},
+    {"/v2/watch", watch_handle, ACCESS_BY_HANDLER, ROUTE_GET | ROUTE_KEYS, "GET"},
     {0},
 };

@@ -38,6 +38,20 @@ static void take_proposal(struct engine *e, struct proposal *p)
         writes_add(&e->writes, p);
 }
 
+/* A write that would be refused does not wait for this member to catch up first. But a member that
+ * is not late still confirms other reads, because their request may be only a dry run. */
+static void take_read(struct engine *e, struct quorum_read *r)
+{
+    bool is_behind = r->is_catch_up || (checkup_condition(&e->checkup) & AILMENT_LATE);
+    if (!r->precedes_write || !is_behind || checkup_takes_writes(&e->checkup)) {
+        quorum_reads_add(&e->quorum_reads, r);
+        return;
+    }
+    r->code = V2_RAFT_INTERNAL;
+    r->sickness = writes_explain_refusal(&e->writes, &r->cause);
+    r->done(r);
+}
+
 /* A member that knows of its removal takes no part while its process ends. */
 static bool admit_message(struct engine *e, const struct peer_message *m)
 {
@@ -112,7 +126,7 @@ static void take_mail(struct engine *e)
             take_proposal(e, CP_CONTAINER_OF(mail, struct proposal, mail));
             break;
         case MAIL_READ:
-            quorum_reads_add(&e->quorum_reads, CP_CONTAINER_OF(mail, struct quorum_read, mail));
+            take_read(e, CP_CONTAINER_OF(mail, struct quorum_read, mail));
             break;
         case MAIL_FRAME:
             take_frame(e, CP_CONTAINER_OF(mail, struct frame, mail));
@@ -152,16 +166,19 @@ static void take_mail(struct engine *e)
 static void end_stale_reads(struct engine *e, enum outage_news outage)
 {
     unsigned condition = checkup_condition(&e->checkup);
-    bool serves_watches = !condition_has(condition, EFFECT_NO_WATCHES);
+    bool turns_away = engine_turns_reads_away(e);
+    bool serves_watches = !turns_away && !condition_has(condition, EFFECT_NO_WATCHES);
     if (!serves_watches || outage == OUTAGE_LONG)
         watches_end(e->state.hub);
     else if (outage == OUTAGE_BEGINS)
         watches_end_for_outage(e->state.hub);
-    if (condition_has(condition, EFFECT_NO_QUORUM_READS))
-        quorum_reads_refuse(&e->quorum_reads,
-                            &(struct read_refusal){.cause = CAUSE_NO_LEADER,
-                                                   .is_held = checkup_holds_refusals(&e->checkup),
-                                                   .spares_watches = serves_watches});
+    bool has_no_leader = condition_has(condition, EFFECT_NO_QUORUM_READS);
+    if (!has_no_leader && !turns_away)
+        return;
+    struct read_refusal refusal = {.cause = has_no_leader ? CAUSE_NO_LEADER : CAUSE_TIMEOUT,
+                                   .is_held = !turns_away && checkup_others_can_serve(&e->checkup),
+                                   .spares_watches = serves_watches};
+    quorum_reads_refuse(&e->quorum_reads, &refusal);
 }
 
 /* Whether this member decides alone is told in the turn of the change that ends it: nobody else can

@@ -186,6 +186,11 @@ bool engine_has_other_data(const struct engine *e)
     return lineage_guard_is_excluded(&e->guard);
 }
 
+bool engine_turns_reads_away(const struct engine *e)
+{
+    return atomic_load(&e->checkup.turns_reads_away);
+}
+
 bool engine_is_loading(const struct engine *e)
 {
     return atomic_load(&e->install.unloaded);

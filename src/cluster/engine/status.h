@@ -88,6 +88,8 @@ void engine_check_files(struct engine *e);
 unsigned engine_condition(struct engine *e);
 /* This member's data differs from the cluster's, so it must serve none of it. */
 bool engine_has_other_data(const struct engine *e);
+/* This member has other data or is stalled, while the others can probably serve: see checkup.h. */
+bool engine_turns_reads_away(const struct engine *e);
 /* True while the tree is freed to make room for the leader's snapshot. Ask after store_pin, and do
  * not look at any node if it is true. */
 bool engine_is_loading(const struct engine *e);

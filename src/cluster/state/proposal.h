@@ -19,7 +19,6 @@ struct proposal {
     const char *(*objection)(const struct proposal *p);
     void *judge;          /* the caller's own, for that */
     bool is_heartbeat;    /* it may wait to share a write of the log: see renewals.h */
-    bool holds_refusal;   /* its client would stay after a quick one: see checkup.h */
     uint64_t deadline_ns; /* monotonic; set by engine_propose */
     uint64_t term;        /* engine: in which it was sent to the leader; 0: not yet */
     uint64_t number;      /* engine: of the frame it was sent in; 0: it was sent here */
@@ -30,6 +29,8 @@ struct proposal {
     struct buf cause;    /* refusals: owned by the proposal */
     uint64_t etcd_index; /* X-Etcd-Index and "index" of an error */
     uint64_t raft_index, raft_term;
+    /* If set, the write was never proposed, and is turned away for this static reason. */
+    const char *sickness;
     struct {               /* V2_OK of a command about members */
         int outcome;       /* enum member_outcome */
         uint64_t id;       /* the caller's until then */

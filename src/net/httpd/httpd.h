@@ -118,6 +118,7 @@ struct httpd_response {
     struct buf *headers; /* from httpd_headers; "Name: value\r\n" each */
     bool has_date;       /* among the headers */
     bool chunked;        /* a whole body leaves in chunks, if the client knows them */
+    bool breaks_off;     /* a whole body lacks its end, and the connection closes; not for HEAD */
     bool live;           /* a stream that may last: its client need not reach LIMIT_RATE */
 };
 

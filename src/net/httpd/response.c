@@ -271,10 +271,13 @@ void httpd_close_after_response(struct httpd_conn *conn)
 void httpd_respond(struct httpd_conn *conn, const struct httpd_response *r, struct httpd_bytes body)
 {
     struct conn *c = conn_of(conn);
+    bool breaks_off = r->breaks_off && !c->is_head;
 
     c->piece = body;
-    c->next = HTTPD_END;
-    begin(c, r, body.span.len);
+    c->next = breaks_off ? HTTPD_ABORT : HTTPD_END;
+    c->closes = c->closes || r->breaks_off;
+    /* Unlike a missing last chunk, a missing byte also shows in HTTP/1.0, which nginx speaks. */
+    begin(c, r, body.span.len + breaks_off);
 }
 
 void httpd_stream(struct httpd_conn *conn, const struct httpd_response *r, uint64_t length)

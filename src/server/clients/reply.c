@@ -2,6 +2,7 @@
 #include "server/clients/reply.h"
 
 #include "api/watch/watch_lines.h"
+#include "base/log.h"
 #include "server/clients/cors.h"
 #include "server/clients/request_log.h"
 
@@ -117,6 +118,8 @@ static struct httpd_response head_of(struct request *k, const struct api_reply *
     buf_span(h, buf_as_span(&r->headers));
     if (r->has_at)
         add_u64(h, SPAN("X-Copse-At: "), r->at);
+    if (r->sickness != NULL)
+        add(h, SPAN("X-Copse-Sick: "), span_of(r->sickness));
     if (r->cluster_id)
         add(h, SPAN("X-Etcd-Cluster-Id: "), span_of(w->server->cluster_id));
     if (r->has_etcd_index)
@@ -194,6 +197,12 @@ static void send_whole(struct request *k, struct api_reply *r, size_t chunk_abov
     r->memory = (struct memory_hold){0};
     head.chunked =
         body.span.len > chunk_above && r->type != API_TYPE_VALUE && r->type < API_TYPE_PAGE;
+    /* Our own client tries another member after a whole error, and all others after a break. */
+    head.breaks_off = r->sickness != NULL && !k->is_own_client;
+    if (head.breaks_off)
+        log_seldom(LOG_WARN, "request.turned_away", LOG_S("reason", r->sickness),
+                   LOG_S("effect", "clients get a broken-off error, and try another member"),
+                   LOG_S("do", "check this member: copse status"));
     httpd_respond(k->conn, &head, body);
     api_reply_fini(r);
 }

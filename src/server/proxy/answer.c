@@ -42,9 +42,13 @@ static void send_head(struct answer *a)
     httpd_stream(a->conn, &r, length);
 }
 
-static bool closes_connection(const struct call *call)
+/* A stalled member serves old values to copse's own client, but says that it is sick. */
+static bool declines(const struct call *call)
 {
-    return span_eq_nocase(response_head_find(&call->head, "Connection"), "close");
+    bool closes = span_eq_nocase(response_head_find(&call->head, "Connection"), "close");
+
+    return (call_status(call) >= 500 && closes) ||
+           response_head_find(&call->head, "X-Copse-Sick").len > 0;
 }
 
 static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
@@ -63,7 +67,7 @@ static size_t on_header(char *bytes, size_t size, size_t n, void *ctx)
 
     if (!member_list_accepts(proxy->members, a->call))
         a->stage = ANSWER_FOREIGN;
-    else if (a->may_go_elsewhere && call_status(a->call) >= 500 && closes_connection(a->call))
+    else if (a->may_go_elsewhere && declines(a->call))
         a->stage = ANSWER_DECLINED;
     else
         send_head(a);

@@ -8,7 +8,7 @@ enum answer_stage {
     ANSWER_AWAITED,
     ANSWER_BEGUN,    /* the client gets the member's head */
     ANSWER_FOREIGN,  /* it is from another cluster, so the call ends there */
-    ANSWER_DECLINED, /* the member stops or is full; the call ends, and the read goes elsewhere */
+    ANSWER_DECLINED, /* the member stops, or is full or sick, so the read goes elsewhere */
 };
 
 struct answer {

@@ -7,7 +7,7 @@
  * A request whose connection breaks also starts a probe, because the request may be at fault. The
  * member is left out only if the probe fails too.
  *
- * A sick member may serve old values, and holds other requests before it refuses them. But it tells
+ * A sick member may serve old values, and refuses other requests or lets them wait. But it tells
  * a probe that it is sick, and is then asked last. So that no request has to find that out, the
  * first endpoint also gets a routine probe every few seconds, which leaves no member out.
  *

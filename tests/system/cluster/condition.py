@@ -2,6 +2,7 @@
 # suites: address thread
 """What a sick member tells of itself, and how it refuses. sick.py shows what that means for real clients."""
 import contextlib
+import http.client
 import os
 import re
 import sys
@@ -10,8 +11,10 @@ import time
 from faults import Separable
 from proxy import FakeMember, is_probe, order_of, proxy_of
 
+from lib.client import FORM, read_response
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
+from lib.loop import Loop, looping
 from lib.member import Proxy, copse
 
 HOLD_S = 5  # and two election timeouts
@@ -41,31 +44,116 @@ def await_status(m, pattern):
     wait_for(lambda: re.search(pattern, copse("--endpoints", m.url, "status")[1], re.S), "status lacks " + pattern, pause_s=0.5)
 
 
+def lose_log(m):
+    os.rename(m.data, m.data + ".away")
+    await_cause(m, "log_gone")
+
+
+def find_log(m):
+    os.rename(m.data + ".away", m.data)
+    m.insist("/k", "new")
+
+
+@contextlib.contextmanager
+def proxy_at(m, members):
+    """A proxy that has drawn M, and has passed on no request yet."""
+    while True:
+        proxy = Proxy(of=members).launch()
+        with contextlib.ExitStack() as stack:
+            stack.push(proxy)
+            proxy.serves()
+            proxy.knows(members)
+            if order_of(proxy)[0] == m.url:
+                yield proxy
+                return
+
+
+def is_broken_off(watch):
+    try:
+        watch.read()
+    except http.client.IncompleteRead:
+        return True
+    return False
+
+
+def stall(c, sick):
+    """Call it when the others no longer hear SICK."""
+    for _ in range(600):  # more than a leader sends without an answer
+        c.all[0].insist("/k", "new")
+    c.all[0].insist("/k", "newest")
+    await_cause(sick, "stalled")
+
+
 def held_cause(m, *request):
     begin = time.monotonic()
     response = m.ask(*request)
-    assert response.status == 500 and time.monotonic() - begin > HOLD_S, response
+    assert response.status == 500 and not response.is_turned_away and time.monotonic() - begin > HOLD_S, response
     return response.json["cause"]
 
 
+def check_only_keys_are_turned_away(stalled):
+    for path in "keys/k", "keys/k?quorum=true", "keys/k?wait=true", "watch?key=/k", "history/k", "leases", "trials":
+        response = stalled.ask("GET", "/v2/" + path)
+        assert response.is_turned_away and "stopped following" in response.json["cause"], (path, response)
+    assert stalled.ask("PUT", "/v2/keys/k", "value=1").is_turned_away
+    head = stalled.ask("HEAD", "/v2/keys/k")
+    assert head.status == 503 and int(head.headers["Content-Length"]) == len(stalled.ask("GET", "/v2/keys/k").body)
+    for path in "/livez", "/metrics", "/version", "/v2/status", "/v2/members", "/v2/machines", "/v2/stats/self", "/ui/":
+        assert stalled.ask("GET", path).status == 200, path
+    assert stalled.ctl("get", "/k").stdout in ("old\n", "new\n")
+
+
 def test_a_follower_that_cannot_call_is_avoided_and_stalls():
-    with cluster(*NEVER_LEADS) as (c, sick):
+    with cluster(*NEVER_LEADS) as (c, sick), proxy_at(sick, c.all) as proxy:
         watch = sick.stream("/v2/watch?key=/quiet&since=now")
+        classic_watches = [server.stream("/v2/keys/quiet?wait=true") for server in (sick, proxy)]
         for m in c.all[:2]:
             m.proxy.cut(sick.own_id())
         await_cause(sick, "unheard")
         await_status(c.all[0], "m3 hears the leader, but cannot call it")
         wait_for(lambda: copse("--endpoints=" + sick.url, "set", "/k", "new")[0] == 0, "the client stays")
-        for _ in range(600):  # more than a leader sends without an answer
-            c.all[0].insist("/k", "new")
-        await_cause(sick, "stalled")
-        assert checks(sick) == [503, 503] and sick.get("/k") in ("old", "new")
-        assert b'"errorCode":300' in watch.read()
+        stall(c, sick)
+        assert b'"errorCode":300' in watch.read() and all(map(is_broken_off, classic_watches))
+        assert checks(sick) == [503, 503]
+        check_only_keys_are_turned_away(sick)
+        with proxy_at(sick, c.all) as new:
+            assert new.get("/k") == "newest"
+        with proxy_at(sick, c.all) as new:
+            assert new.ctl("get", "/k").stdout == "newest\n"
         sick.logs("member.late")
         for m in c.all[:2]:
             m.proxy.heal()
         wait_for(lambda: checks(sick) == [200, 200], "it does not recover")
         sick.insist("/k", "last")
+
+
+def test_a_member_that_stalls_after_a_restart_lets_no_request_wait():
+    """It has not caught up, so requests first wait for a quorum read: here for 105 s, and a classic watch for five minutes."""
+    with cluster(*NEVER_LEADS) as (c, sick):
+        sick.kill()
+        for m in c.all[:2]:
+            m.proxy.cut(next(entry["id"] for entry in m.members() if entry["name"] == sick.name))
+        sick.launch(c.initial(), *NEVER_LEADS)
+        wait_for(lambda: sick.read("/version"), "it does not listen")
+        await_cause(sick, "unheard")
+        with contextlib.closing(sick.connection()) as watch:
+            watch.request("GET", "/v2/keys/quiet?wait=true")
+            stall(c, sick)
+            assert read_response(watch.getresponse()).status >= 500
+        assert sick.ask("PUT", "/v2/keys/k", "value=1").is_turned_away
+
+
+def test_a_stalled_member_without_a_leader_serves_reads():
+    with cluster() as (c, _):
+        leader = c.leader()
+        sick = next(m for m in c.all if m is not leader)
+        c.all.sort(key=lambda m: m is sick)
+        for m in c.all[:2]:
+            m.proxy.cut(sick.own_id())
+        stall(c, sick)
+        for m in c.all[:2]:
+            m.kill()
+        wait_for(lambda: sick.get("/k"), "it turns reads away")
 
 
 def test_a_member_that_is_cut_off_holds_reads_and_is_asked_last():
@@ -79,24 +167,65 @@ def test_a_member_that_is_cut_off_holds_reads_and_is_asked_last():
         wait_for(lambda: order_of(proxy)[0] != sick.url, "a proxy without requests does not learn of it")
 
 
-def test_a_held_write_is_never_proposed():
-    with cluster() as (_, sick):
-        os.rename(sick.data, sick.data + ".away")
-        await_cause(sick, "log_gone")
-        assert "copse backup" in held_cause(sick, "PUT", "/v2/keys/held", "value=1")
+class Appender(Loop):
+    """Appends numbers at a member, and repeats a write at another only if it was turned away."""
+
+    def __init__(self, directory, first, second):
+        super().__init__()
+        self.path, self.first, self.second, self.repeated = "/v2/keys/" + directory, first, second, []
+
+    def step(self):
+        request = "POST", self.path, "value=%d" % self.count
+        if self.first.ask(*request).is_turned_away and self.second.ask(*request).status == 201:
+            self.repeated.append(str(self.count))
+
+    def check_once(self):
+        stored = [node["value"] for node in self.second.read(self.path + "?quorum=true")["node"]["nodes"]]
+        assert len(stored) == len(set(stored)) and set(self.repeated) <= set(stored), (stored, self.repeated)
+
+
+def test_a_write_that_is_turned_away_was_never_proposed():
+    """Writes are under way while the leader falls sick, and while it recovers."""
+    with cluster() as (c, _):
+        sick = c.leader()
+        sound = c.all[c.all[0] is sick]
+        with looping(Appender(name, sick, sound) for name in "abc") as appenders:
+            lose_log(sick)
+            wait_for(lambda: all(a.error or a.repeated for a in appenders), "no write is turned away")
+            find_log(sick)
+        for appender in appenders:
+            appender.check_once()
+
+
+def test_a_write_that_may_take_effect_gets_a_whole_error():
+    with cluster(*NEVER_LEADS) as (c, sick), contextlib.closing(sick.connection()) as write:
+        for m in c.all[:2]:
+            m.proxy.cut(sick.own_id())
+        write.request("POST", "/v2/keys/queue", "value=1", FORM)
+        wait_for(lambda: "\netcd_server_proposals_pending 1" in sick.ask("GET", "/metrics").text, "the write does not wait")
+        lose_log(sick)
+        response = read_response(write.getresponse())
+        assert "may still take effect" in response.json["cause"] and not response.is_turned_away, response
         os.rename(sick.data + ".away", sick.data)
-        sick.insist("/k", "new")
-        assert sick.ask("GET", "/v2/keys/held").status == 404
 
 
-def test_no_refusal_is_held_in_vain():
-    """This member would hold it for 105 s."""
+def test_an_error_is_broken_off_only_if_that_helps():
     with cluster(*NEVER_LEADS) as (c, sick):
-        os.rename(sick.data, sick.data + ".away")
-        await_cause(sick, "log_gone")
-        assert "the log has no room" in sick.ctl("--total-timeout", "90s", "set", "/k", "new", status=4).stderr
-        os.rename(c.all[0].data, c.all[0].data + ".away")
-        wait_for(lambda: sick.try_ask("PUT", "/v2/keys/k", "value=new", timeout=2).status == 500, "it waits, though a majority is sick")
+        lose_log(sick)
+        for request in ("PUT", "/v2/keys/k", "value=new"), ("PUT", "/v2/auth/roles/r", {"role": "r"}), ("DELETE", "/v2/keys/k"):
+            response = sick.ask(*request)
+            assert response.is_turned_away and response.headers["Connection"] == "close", (request, response)
+            assert int(response.headers["Content-Length"]) == len(response.body) + 1
+        assert response.status == 500 and "copse backup" in response.json["cause"] and sick.get("/k") == "old"
+        assert re.search("request.turned_away.*files of the log are gone", sick.log())
+        with sick.connect() as own:  # copse's client sends no other headers
+            own.sendall(b"DELETE /v2/keys/k HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+            answer = http.client.HTTPResponse(own)
+            answer.begin()
+            assert answer.read() == response.body
+        assert "the log has no room" in sick.ctl("set", "/k", "new", status=4).stderr
+        lose_log(c.all[0])
+        wait_for(lambda: not sick.ask("PUT", "/v2/keys/k", "value=new").is_turned_away, "it turns away, though a majority is sick")
 
 
 def test_a_member_is_asked_last_when_a_client_gives_up_on_it():
@@ -122,4 +251,4 @@ def test_status_blames_no_member_that_the_leader_hears():
 
 
 if __name__ == "__main__":
-    sys.exit(run(jobs=5))
+    sys.exit(run(jobs=6))

@@ -38,7 +38,10 @@ def check_excluded(c, m, key):
         c.launch(m)
         wait_for(lambda before=before: m.log().count("member.excluded") > before, "it is let in")
         wait_for(lambda: m.try_ask("GET", "/livez").status == 200, "it does not keep running")
-        assert m.ask("GET", "/v2/keys" + key).status >= 500 and m.ask("PUT", "/v2/keys/k", "value=v").status >= 500
+        wait_for(lambda: m.ask("GET", "/v2/keys" + key).is_turned_away, "it does not turn reads away")
+        for response in m.ask("GET", "/v2/keys" + key), m.ask("PUT", "/v2/keys/k", "value=v"):
+            assert response.status == 503 and response.is_turned_away and "data differs" in response.json["cause"], response
+        assert not m.ask("GET", "/v2/backup").is_turned_away
         assert not m.is_healthy()
         others[0].insist("/goes-on", "x")
         assert m.stop() == 0

@@ -7,6 +7,7 @@ skipped where there is none. $COPSE is the program. Standard library only.
 """
 import base64
 import json
+import os
 import shutil
 import sys
 
@@ -259,6 +260,27 @@ def test_other_data_replaces_what_is_shown():
             put(server, "/app/version", "new")
             page.wait("document.querySelector('pre')?.textContent === 'new'")
             page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'app/,version'")
+
+
+def test_a_sick_member_says_why_it_turns_requests_away():
+    with Cluster(3) as group:
+        group.start()
+        m = group.all[0]
+        m.insist("/k", "1")
+        with Tab(m, "#/k", expected=("Failed to load",)) as page:
+            page.wait("document.querySelector('pre')?.textContent === '1'")
+            page.click("button.edit")
+            page.wait("document.activeElement.tagName === 'TEXTAREA'")
+            os.rename(m.data, m.data + ".away")
+            wait_for(lambda: m.ask("PUT", "/v2/keys/other", "value=1").is_turned_away, "it takes writes")
+            page.run("document.querySelector('button.main').click()")
+            page.wait_text("Use another member: files of the log are gone")
+            page.click("button[title=Esc]")
+            os.rename(m.data + ".away", m.data)
+            change_requests(page, "/v2/keys", "if (!window.isWell) return new Response('', {status: 503, headers: {'X-Copse-Sick': 'stalled'}});")
+            page.wait("document.getElementById('bar')?.textContent === 'Use another member: stalled'")
+            page.run("window.isWell = true")
+            page.wait("document.querySelector('pre')?.textContent === '1' && !document.getElementById('bar').textContent")
 
 
 def test_users_sign_in_without_a_leader():

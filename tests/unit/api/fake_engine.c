@@ -131,6 +131,11 @@ bool engine_has_other_data(const struct engine *e)
     return (e->own_status.report.troubles & TROUBLE_OTHER_DATA) != 0;
 }
 
+bool engine_turns_reads_away(const struct engine *e)
+{
+    return e->turns_reads_away;
+}
+
 bool engine_is_loading(const struct engine *e)
 {
     return e->loading;

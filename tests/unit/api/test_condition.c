@@ -64,15 +64,14 @@ TEST(all_readers_agree_with_the_manual)
     }
 }
 
-TEST(other_clients_wait_for_the_refusal_that_ours_gets_at_once, .times = 3)
+TEST(other_clients_wait_for_the_refusal_that_ours_gets_at_once, .times = 2)
 {
     struct api_request rq = {.target = SPAN("/v2/keys/a"), .is_own_client = true};
     struct api_result out;
     rq.authorization = SPAN("Basic YTpi");
     engine.leader = false;
-    engine.own_status.report.troubles = _i == 0 ? TROUBLE_OTHER_HISTORY : 0;
-    engine.loading = _i == 1;
-    api.needs_accounts = _i == 2;
+    engine.loading = _i == 0;
+    api.needs_accounts = _i == 1;
     api.caught_up_index = API_NOT_CAUGHT_UP;
     struct api_reply own = reply_to(&rq);
 
@@ -85,4 +84,14 @@ TEST(other_clients_wait_for_the_refusal_that_ours_gets_at_once, .times = 3)
     ck_assert(span_eq(body_of(&own), body_of(&out.reply)));
     api_reply_fini(&own);
     api_reply_fini(&out.reply);
+}
+
+TEST(a_member_with_other_data_turns_away_only_if_the_others_can_serve, .times = 2)
+{
+    engine.own_status.report.troubles = TROUBLE_OTHER_HISTORY;
+    engine.turns_reads_away = _i == 1;
+    struct api_reply r = reply_to(&(struct api_request){.target = SPAN("/v2/keys/a")});
+    ck_assert(r.status == 503 && (r.sickness != NULL) == engine.turns_reads_away);
+    ck_assert(span_contains(body_of(&r), SPAN("data differs")));
+    api_reply_fini(&r);
 }

@@ -110,6 +110,8 @@ export async function* partsOf(response) {
 
 /* Not whole if longer than LIMIT. */
 export async function readText(response, limit = Infinity) {
+	const sickness = response.headers.get('X-Copse-Sick'); // the body is then broken off, so the browser may drop it
+	if (sickness) throw Object.assign(new Error(`Use another member: ${sickness}`), {code: 300, status: response.status, isTurnedAway: true});
 	let text = '';
 	for await (const part of partsOf(response)) {
 		text += part;

@@ -205,6 +205,7 @@ export async function startStream(changed) {
 			await follow(mine, changed);
 		} catch (error) {
 			if (error.status === 401 && mine === stream) return stopStream();
+			mine.refusal = error.isTurnedAway && error.message;
 		}
 		mine.isLive = false;
 		await pause(1000);
@@ -217,7 +218,7 @@ async function follow(mine, changed) {
 	const watched = new URLSearchParams(roots().map(({path, isTree}) => [isTree ? 'tree' : 'key', path]));
 	const response = await request(`/v2/watch?hidden&since=${index}&${watched}`, {signal: mine.signal});
 	if (!response.ok) await readText(response);
-	mine.isLive = true;
+	Object.assign(mine, {isLive: true, refusal: false});
 	let rest = '';
 	for await (const part of partsOf(response)) {
 		const lines = part.split('\n');

@@ -131,7 +131,7 @@ function tick() {
 	if (document.hidden) return;
 	countDown();
 	const text = session.lost ? `No response from this server. The page was last updated at ${session.answered.toLocaleTimeString()}.`
-		: status?.leader === null ? 'The cluster has no leader. Values may be old, and nothing can be saved.' : '';
+		: stream?.refusal || (status?.leader === null ? 'The cluster has no leader. Values may be old, and nothing can be saved.' : '');
 	if (bar.textContent !== text) bar.textContent = text;
 	byId('live').hidden = text || !stream?.isLive;
 }

@@ -55,10 +55,11 @@ struct watch {
 struct quorum_read {
     struct mail mail;
     void *owner;            /* the caller's own */
-    bool is_catch_up;       /* the caller's own */
+    bool is_catch_up;       /* its request waits for this member to catch up */
     uint64_t refusal_index; /* the caller's own: the index that an error names */
     const char *refusal;    /* the caller's own: if set, a failure is HTTP 503 with this cause */
     bool holds_refusal;     /* its client would stay after a quick one: see members/checkup.h */
+    bool precedes_write;    /* its request is a write that has not been proposed yet */
     bool outlasts_outage;   /* the lack of a leader does not end it before its time limit */
     bool any_state;         /* min_index is all it asks for: it need not be linearizable */
     uint64_t min_index;     /* the store's index that it waits for, too; 0: any */
@@ -73,8 +74,9 @@ struct quorum_read {
     void (*confirmed)(struct quorum_read *r);
     void *reader; /* the caller's own, for that */
     /* Outcome */
-    enum v2_code code; /* V2_OK, or V2_RAFT_INTERNAL with a cause */
-    struct buf cause;  /* owned by the read */
+    enum v2_code code;    /* V2_OK, or V2_RAFT_INTERNAL with a cause */
+    struct buf cause;     /* owned by the read */
+    const char *sickness; /* as in struct proposal */
     /* Engine thread: gives the read back. */
     void (*done)(struct quorum_read *r);
 };

@@ -77,6 +77,17 @@ static enum outage_news follow_outage(struct checkup *c, unsigned condition)
     return begins ? OUTAGE_BEGINS : OUTAGE_LONG;
 }
 
+/* A stalled member without a leader keeps serving reads, because the others may all be down. */
+static void publish_turning_away(struct checkup *c, uint64_t leader)
+{
+    unsigned condition = checkup_condition(c);
+    bool turns_away =
+        (condition & AILMENT_OTHER_DATA) || ((condition & AILMENT_STALLED) && leader != 0);
+    turns_away = turns_away && checkup_others_can_serve(c);
+    if (atomic_load(&c->turns_reads_away) != turns_away) /* a store would slow down all readers */
+        atomic_store(&c->turns_reads_away, turns_away);
+}
+
 enum outage_news checkup_turn(struct checkup *c)
 {
     uint64_t leader = consensus_leader(c->env->consensus);
@@ -91,6 +102,7 @@ enum outage_news checkup_turn(struct checkup *c)
         atomic_store(&c->found, found);
         log_new_ailments(c, found & ~before);
     }
+    publish_turning_away(c, leader);
     return follow_outage(c, found);
 }
 
@@ -124,7 +136,7 @@ bool checkup_takes_writes(const struct checkup *c)
     return voters.up - voters.failing > voters.all / 2 && keeps_up(c);
 }
 
-bool checkup_holds_refusals(const struct checkup *c)
+bool checkup_others_can_serve(const struct checkup *c)
 {
     struct voter_count voters = member_reports_count_voters(c->reports, checkup_condition(c));
     return voters.failing <= voters.all / 2;

@@ -1,9 +1,14 @@
 /* Checkup: finds those ailments of this member (common/condition.h) that change what the engine
  * serves, and decides how a sick member refuses.
  *
- * Clients such as Patroni retry an error at the same member, and leave only a member that is
- * silent. So a sick member holds its refusal until the request's time is up, as etcd does. It
- * refuses at once if the other members would do no better, or if the client is known to move on.
+ * Clients such as Patroni retry an error at the same member, and leave only one whose connection
+ * fails. So a member that cannot do the work turns the request away: it sends its error at once,
+ * and breaks the response off. Clients then repeat the request elsewhere, so a write is turned away
+ * only if it was never proposed. If the other members would do no better, the error is whole.
+ *
+ * A member without a leader cannot tell whether the others have one. It holds its refusal of a read
+ * until the request's time is up, as etcd does, unless the client is known to move on.
+ *
  * Engine thread, unless marked. */
 #pragma once
 
@@ -16,9 +21,10 @@ struct checkup {
     const struct disk_log *log;
     const struct state_machine *state;
     struct member_reports *reports;
-    atomic_uint found;  /* the ailments that only a turn can find */
-    uint64_t lost_ms;   /* since when there is no leader; 0: there is one */
-    uint64_t outage_ms; /* since OUTAGE_BEGINS or OUTAGE_LONG; 0: there is no outage */
+    atomic_uint found;            /* the ailments that only a turn can find */
+    atomic_bool turns_reads_away; /* any thread: see engine_turns_reads_away */
+    uint64_t lost_ms;             /* since when there is no leader; 0: there is one */
+    uint64_t outage_ms;           /* since OUTAGE_BEGINS or OUTAGE_LONG; 0: there is no outage */
 };
 
 /* An outage is a time in which what this member knows may be old. */
@@ -40,4 +46,4 @@ unsigned checkup_condition(const struct checkup *c);
  * keeps up, and a majority has room. */
 bool checkup_takes_writes(const struct checkup *c);
 /* False if most voters are known to be failing, so that a client gains nothing by leaving. */
-bool checkup_holds_refusals(const struct checkup *c);
+bool checkup_others_can_serve(const struct checkup *c);

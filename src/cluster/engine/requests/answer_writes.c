@@ -36,18 +36,13 @@ void writes_queue_answer(struct writes *w, struct proposal *p)
     mail_queue_add(&w->answers, &p->mail);
 }
 
-static void set_error(struct writes *w, struct proposal *p, const char *cause)
+void writes_fail(struct writes *w, struct proposal *p, const char *cause)
 {
     p->code = V2_RAFT_INTERNAL;
     buf_clear(&p->cause);
     buf_span(&p->cause, span_of(cause));
     p->etcd_index = 0;
     w->failed++;
-}
-
-void writes_fail(struct writes *w, struct proposal *p, const char *cause)
-{
-    set_error(w, p, cause);
     writes_queue_answer(w, p);
 }
 
@@ -102,57 +97,36 @@ void writes_answer_own_removal(struct writes *w)
     mailbox_wake(w->env->box); /* the answers of this turn have gone */
 }
 
-/* Answers P with an error when its time is up. */
-static void fail_later(struct writes *w, struct proposal *p, const char *cause)
+static void add_log_trouble(struct buf *cause, int trouble)
 {
-    if (w->n_refusals >= LIMIT_ENGINE_MAIL) {
-        writes_fail(w, p, cause);
-        return;
-    }
-    set_error(w, p, cause);
-    mail_queue_add(&w->refusals, &p->mail);
-    w->n_refusals++;
-}
-
-static uint64_t next_refusal_ns(const struct writes *w)
-{
-    struct mail *first = w->refusals.first;
-    return first != NULL ? CP_CONTAINER_OF(first, struct proposal, mail)->deadline_ns : UINT64_MAX;
-}
-
-static void release_refusals(struct writes *w, uint64_t until_ns)
-{
-    for (; w->n_refusals > 0 && next_refusal_ns(w) <= until_ns; w->n_refusals--)
-        writes_queue_answer(w, writes_dequeue(&w->refusals));
-}
-
-static void refuse(struct writes *w, struct proposal *p, const char *cause)
-{
-    if (p->holds_refusal && checkup_holds_refusals(w->checkup))
-        fail_later(w, p, cause);
-    else
-        writes_fail(w, p, cause);
-}
-
-static void fail_without_room(struct writes *w, struct proposal *p, const char *begin, int trouble)
-{
-    struct buf cause = {0};
     const char *advice = disk_advice(trouble);
-    buf_printf(&cause, "%s%s%s%s", begin, err_text(trouble), advice != NULL ? "; " : "",
+    buf_printf(cause, "%s%s%s", err_text(trouble), advice != NULL ? "; " : "",
                advice != NULL ? advice : "");
-    refuse(w, p, buf_cstr(&cause));
-    buf_fini(&cause);
+}
+
+const char *writes_explain_refusal(const struct writes *w, struct buf *cause)
+{
+    int trouble = atomic_load(&w->env->log_trouble);
+    enum ailment ailment = AILMENT_LATE;
+    if (checkup_condition(w->checkup) & AILMENT_OTHER_DATA) {
+        ailment = AILMENT_OTHER_DATA;
+        buf_lit(cause, CAUSE_NO_LEADER);
+    } else if (trouble != 0) {
+        ailment = trouble == ERR_LOG_GONE ? AILMENT_LOG_GONE : AILMENT_DISK_FULL;
+        buf_lit(cause, CAUSE_NO_ROOM);
+        add_log_trouble(cause, trouble);
+    } else { /* no client knows an error for a late member */
+        buf_lit(cause, CAUSE_TIMEOUT);
+    }
+    return checkup_others_can_serve(w->checkup) ? condition_reason(ailment) : NULL;
 }
 
 void writes_refuse(struct writes *w, struct proposal *p)
 {
-    int trouble = atomic_load(&w->env->log_trouble);
-    if (checkup_condition(w->checkup) & AILMENT_OTHER_DATA)
-        refuse(w, p, CAUSE_NO_LEADER);
-    else if (trouble != 0)
-        fail_without_room(w, p, CAUSE_NO_ROOM, trouble);
-    else /* no client knows a refusal for a late member, but all leave a silent one */
-        fail_later(w, p, CAUSE_TIMEOUT);
+    struct buf cause = {0};
+    p->sickness = writes_explain_refusal(w, &cause);
+    writes_fail(w, p, buf_cstr(&cause));
+    buf_fini(&cause);
 }
 
 void writes_fail_queue(struct writes *w, struct mail_queue *q, const char *cause)
@@ -166,7 +140,6 @@ void writes_fail_all(struct writes *w, const char *cause)
     struct proposal *p;
     while ((p = pending_writes_expired(&w->waiting, UINT64_MAX - 1)) != NULL)
         writes_fail(w, p, cause);
-    release_refusals(w, UINT64_MAX);
     writes_fail_queue(w, &w->postponed, cause);
     while ((p = writes_dequeue(&w->removals)) != NULL) {
         writes_fail(w, p, cause);
@@ -189,11 +162,12 @@ void writes_fail_overdue(struct writes *w)
     uint64_t now_ns = w->env->now_ns;
     int trouble = atomic_load(&w->env->log_trouble);
     while (trouble != 0 &&
-           (p = pending_writes_expired(&w->waiting, now_ns + room_lead_ns(w))) != NULL)
-        fail_without_room(w, p, CAUSE_IS_WAITING, trouble);
+           (p = pending_writes_expired(&w->waiting, now_ns + room_lead_ns(w))) != NULL) {
+        writes_fail(w, p, CAUSE_IS_WAITING);
+        add_log_trouble(&p->cause, trouble);
+    }
     while ((p = pending_writes_expired(&w->waiting, now_ns)) != NULL)
         writes_fail(w, p, is_removal(p) ? CAUSE_TIMEOUT KEEP_RUNNING : CAUSE_TIMEOUT);
-    release_refusals(w, now_ns);
 }
 
 uint64_t writes_overdue_ns(struct writes *w)
@@ -202,5 +176,5 @@ uint64_t writes_overdue_ns(struct writes *w)
     uint64_t due = deadline == UINT64_MAX || deadline < lead ? deadline : deadline - lead;
     for (struct mail *m = w->removals.first; m != NULL; m = m->next)
         due = num_min(due, CP_CONTAINER_OF(m, struct proposal, mail)->deadline_ns);
-    return num_min(due, next_refusal_ns(w));
+    return due;
 }

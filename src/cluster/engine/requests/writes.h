@@ -55,8 +55,6 @@ struct writes {
     struct forwarding forwarding;
     struct mail_queue postponed; /* postponed_writes.c */
     struct mail_queue removals;  /* applied, but their subjects may still have a vote */
-    struct mail_queue refusals;  /* they have their errors, and are held until their deadlines */
-    size_t n_refusals;
     struct mail_queue answers;   /* of this turn, given after the publish */
     size_t answered;             /* in the last turn that had answers */
     uint64_t failed;             /* since the start */
@@ -121,8 +119,10 @@ void writes_hold_removal(struct writes *w, struct proposal *p);
 void writes_answer_removals(struct writes *w, bool has_left);
 /* Answers P with an error of the cluster, index 0. */
 void writes_fail(struct writes *w, struct proposal *p, const char *cause);
-/* Refuses P because checkup_takes_writes is false. P is never proposed, even if the member recovers
- * while it holds the refusal, because the client may have repeated the write elsewhere by then. */
+/* While checkup_takes_writes is false: appends the cause of the error that a write gets. Returns
+ * the static reason for turning the write away, or NULL if no other member would take it either. */
+const char *writes_explain_refusal(const struct writes *w, struct buf *cause);
+/* Refuses P, which was never proposed, because checkup_takes_writes is false. */
 void writes_refuse(struct writes *w, struct proposal *p);
 /* This member was removed: whoever asked it for that gets an answer, for the entry may never reach
  * it. */
