@@ -4,6 +4,7 @@
 #include "base/dns.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
+#include "base/proto/response_head.h"
 #include "client/httpc/http_priv.h"
 #include "client/httpc/tls_files.h"
 
@@ -151,10 +152,22 @@ bool http_is_sent(const struct http_transfer *t, const struct http_call *call, C
     return bytes > 0 && rc != CURLE_SEND_ERROR && !is_certificate_refused(t, call, rc);
 }
 
+/* A sick member breaks off its error after the body, unless it recognizes this client. It cannot if
+ * a gateway has added headers. */
+static bool is_turned_away(const struct http_transfer *t, CURLcode result)
+{
+    const struct buf *body = &t->reply->body;
+
+    return (result == CURLE_PARTIAL_FILE || result == CURLE_RECV_ERROR) &&
+           t->reply->status >= 500 && response_head_find(&t->head, "X-Copse-Sick").len > 0 &&
+           body->len > 0 && body->ptr[body->len - 1] == '\n';
+}
+
 int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result,
                  struct fail *f)
 {
-    if (result == CURLE_OK || (result == CURLE_SEND_ERROR && http_early_take_refusal(t)))
+    if (result == CURLE_OK || is_turned_away(t, result) ||
+        (result == CURLE_SEND_ERROR && http_early_take_refusal(t)))
         return 0;
 
     long tunnel_status = 0;
