@@ -88,8 +88,8 @@ static void serve(const struct api_route *r, const struct api_call *call, struct
     if (is_stalled)
         out->reply.sickness = condition_reason(AILMENT_STALLED);
     if (out->outcome == API_READ) {
-        /* Only our own client is known to try another member after an error. */
-        out->read->holds_refusal = !call->rq->is_own_client;
+        /* Our own client and etcd's Go client are known to try another member after an error. */
+        out->read->holds_refusal = !call->rq->is_own_client && !call->rq->is_go_client;
         out->read->precedes_write = !is_read(call->rq);
     }
 }

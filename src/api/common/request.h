@@ -26,6 +26,7 @@ struct api_request {
     struct span authorization;           /* the first such header's value; ptr NULL when absent */
     struct span if_match, if_none_match; /* the same; "," when there were several */
     bool is_own_client;                  /* see user_agent_is_copse */
+    bool is_go_client;                   /* see user_agent_is_go */
     bool takes_events;                   /* it accepts server-sent events */
     struct span last_event_id;           /* value of that header; ptr NULL when absent */
     struct span cert_user; /* common name of the client's certificate, where that counts as user;

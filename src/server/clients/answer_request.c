@@ -48,6 +48,7 @@ static struct api_request request_of(struct request *k)
         .if_match = buf_as_span(&k->if_match),
         .if_none_match = buf_as_span(&k->if_none_match),
         .is_own_client = k->is_own_client,
+        .is_go_client = k->is_go_client,
         .takes_events = k->takes_events,
         .last_event_id = k->last_event_id,
         .cert_user = request_cert_user(k),

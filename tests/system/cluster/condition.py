@@ -10,6 +10,7 @@ import time
 
 from faults import Separable
 from proxy import FakeMember, is_probe, order_of, proxy_of
+from watch import is_broken_off
 
 from lib.client import FORM, read_response
 from lib.cluster import Cluster
@@ -18,6 +19,7 @@ from lib.loop import Loop, looping
 from lib.member import Proxy, copse
 
 HOLD_S = 5  # and two election timeouts
+GO = {"User-Agent": "Go-http-client/1.1"}
 NEVER_LEADS = "--election-timeout", "50000"
 
 
@@ -66,14 +68,6 @@ def proxy_at(m, members):
             if order_of(proxy)[0] == m.url:
                 yield proxy
                 return
-
-
-def is_broken_off(watch):
-    try:
-        watch.read()
-    except http.client.IncompleteRead:
-        return True
-    return False
 
 
 def stall(c, sick):
@@ -164,6 +158,7 @@ def test_a_member_that_is_cut_off_holds_reads_and_is_asked_last():
         await_cause(sick, "cut_off")
         assert held_cause(sick, "GET", "/v2/keys/k?quorum=true&minIndex=1&timeout=3600") == "etcdserver: no leader"
         assert sick.get("/k") == "old"
+        wait_for(lambda: sick.try_ask("GET", "/v2/keys/k?quorum=true", headers=GO, timeout=HOLD_S).status == 500, "a Go client is held")
         wait_for(lambda: order_of(proxy)[0] != sick.url, "a proxy without requests does not learn of it")
 
 
