@@ -20,13 +20,15 @@ ROWS = {"%s_%s" % (role, way): (way, role) for way in WAYS for role in ("followe
 USUAL_ROWS = ["follower_disk_full", "follower_disk_long_full", "follower_disk_hung", "follower_cut_off", "follower_cannot_call",
               "follower_slow_link", "leader_disk_full", "leader_cut_off"]
 
-CANNOT_SERVE = ".*_(disk_long_full|disk_hung|excluded|cut_off|cannot_call|cannot_be_called|slow_link)"
 # The cells that are not met: patterns for the row and the cell, and the reason.
 NOT_MET = [
-    (CANNOT_SERVE, "(etcdctl|python-etcd) reads", "They read without a quorum, and never ask whether their member is well."),
-    (CANNOT_SERVE + "|.*_wal_gone", "python-etcd writes", "It leaves a member only if the connection fails, never after an error."),
+    (".*_(disk_hung|cut_off|cannot_be_called|slow_link)", "(etcdctl.*|python-etcd|starting patroni) reads",
+     "They read without a quorum, and the member is not stalled or has no leader, so it does not turn them away."),
+    (".*_(cut_off|cannot_call|cannot_be_called)", "(etcdctl-5s|python-etcd) writes|patient patroni",
+     "The member waits 7 s for a leader, as etcd does. They give up before that, or stay after its error."),
     (".*_(disk_hung|cannot_call|cannot_be_called|slow_link|frozen)", "(etcdctl|python-etcd) writes once",
      "They repeat a write that has got no response, though the member may have forwarded it."),
+    (".*_frozen", "etcdctl-5s (reads|writes)", "It spends all its time on the first member."),
 ]
 
 

@@ -27,6 +27,8 @@ CAUGHT_UP_S = 60  # running watches have shown a new value
 OLD_S = 15  # a value is old if it was replaced so long ago
 GIVE_UP_S = 10  # for the clients that would wait for a minute or for ever
 PATRONI = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}  # its defaults
+PATIENT_PATRONI = {"ttl": 70, "loop_wait": 10, "retry_timeout": 30}  # it waits longer for a member than a request may take there
+CLOCK_LEADER = "/service/clock/leader"  # Patroni takes its value for the name of the primary
 
 
 def execute(*words):
@@ -50,13 +52,14 @@ def failure_of(function):
 
 
 class Clients:
-    """A sound member writes the time to /clock every second, so a reader can tell how old its value is."""
+    """A sound member writes the time to /clock and CLOCK_LEADER every second, so a reader can tell how old its value is."""
 
     def __init__(self, site, way, responds):
         """Commands get a second address only if the sick member no longer RESPONDS."""
         self.site, self.cells, self.threads = site, {}, []
         self.fault_at, self.is_over = float("inf"), threading.Event()
         self.clock = time.monotonic()
+        site.witness.insist(CLOCK_LEADER, str(self.clock))
         site.witness.insist("/clock", str(self.clock))
         site.sick.has("/clock", str(self.clock))
         site.enter_context(looping([Loop(self.tick)]))
@@ -67,6 +70,8 @@ class Clients:
         self.add_requests("copse --no-sync set", lambda: output_of(copse[0], "--no-sync", *everyone, "set", "/set", "1"))
         self.add_command("copse", copse)
         self.add_command("etcdctl", ["etcdctl", *everyone])
+        # A Go program often gives a request 5 s in all, and sets no limit for one member.
+        self.add_command("etcdctl-5s", ["etcdctl", "--timeout", "30s", "--total-timeout", "5s", *everyone])
         self.add_curl("proxy", site.proxy())
         self.add_curl("haproxy", site.haproxy())
         self.add_python_etcd()
@@ -79,16 +84,20 @@ class Clients:
             self.add_status(copse, way.cause)
         # It matters whether the member already knows that it is sick when Patroni comes.
         proxies = {delay_s: site.proxy() for delay_s in (1, 9)}
+        hosts = [url.removeprefix("http://") for url in site.urls]
         for delay_s, proxy in proxies.items():
-            self.add_patroni("patroni at %d s" % delay_s, delay_s, site.sick.url, hosts=[url.removeprefix("http://") for url in site.urls])
-            self.add_patroni("patroni by proxy at %d s" % delay_s, delay_s, proxy, proxy=proxy)
+            self.add_patroni("patroni at %d s" % delay_s, delay_s, site.sick.url, PATRONI, hosts=hosts)
+            self.add_patroni("patroni by proxy at %d s" % delay_s, delay_s, proxy, PATRONI, proxy=proxy)
+        self.add_patroni("patient patroni", 9, site.sick.url, PATIENT_PATRONI, hosts=hosts)
+        self.add_starting_patroni(hosts)
 
     def age_s(self):
         return time.monotonic() - self.fault_at
 
     def tick(self):
         now = time.monotonic()
-        if self.site.witness.try_ask("PUT", "/v2/keys/clock", "value=%s" % now, timeout=3).status == 200:
+        if all(self.site.witness.try_ask("PUT", "/v2/keys" + key, "value=%s" % now, timeout=3).status == 200
+               for key in (CLOCK_LEADER, "/clock")):
             self.clock = now
         time.sleep(1)
 
@@ -120,14 +129,16 @@ class Clients:
         self.cells[cell] = check
         return thread
 
+    def add_reader(self, cell, get_clock):
+        def read():
+            newest = self.clock
+            value = float(get_clock())
+            assert value > max(newest - OLD_S, self.fault_at), "the value is %.0f s old" % (time.monotonic() - value)
+        self.add_requests(cell, read)
+
     def add_reader_and_writer(self, name, get, post):
         """get(KEY) returns a value, and post(DIRECTORY, VALUE) appends one."""
         acknowledged = []
-
-        def read():
-            newest = self.clock
-            value = float(get("/clock"))
-            assert value > max(newest - OLD_S, self.fault_at), "the value is %.0f s old" % (time.monotonic() - value)
 
         def write():
             value = str(time.monotonic())
@@ -140,7 +151,7 @@ class Clients:
             stored = collections.Counter(node["value"] for node in self.committed("/posts/" + name).get("nodes", []))
             doubled, lost = sum(stored.values()) - len(stored), len(wanted - set(stored))
             assert not doubled and not lost, "%d doubled, %d lost" % (doubled, lost)
-        self.add_requests(name + " reads", read)
+        self.add_reader(name + " reads", lambda: get("/clock"))
         writer = self.add_requests(name + " writes", write)
         self.cells[name + " writes once"] = check_once
 
@@ -203,9 +214,17 @@ class Clients:
         self.cells["status at the sick member"] = lambda: check(*copse)
         self.cells["status at a sound member"] = lambda: check(copse[0], "--endpoints", self.site.witness.url)
 
-    def add_patroni(self, cell, delay_s, first_url, **addresses):
+    def add_starting_patroni(self, hosts):
+        """If it read the name of an earlier primary, it would demote the real one."""
+        def read_leader():
+            dcs = get_dcs({"scope": "clock", "name": "primary", **PATRONI, "etcd": {"hosts": hosts}})
+            dcs._client.set_base_uri(self.site.sick.url)
+            return dcs.get_cluster().leader.name
+        self.add_reader("starting patroni reads", read_leader)
+
+    def add_patroni(self, cell, delay_s, first_url, settings, **addresses):
         """Makes the calls of a primary. It would demote PostgreSQL if the first or the second one failed."""
-        dcs = get_dcs({"scope": cell.replace(" ", "-"), "name": "primary", **PATRONI, "etcd": addresses})
+        dcs = get_dcs({"scope": cell.replace(" ", "-"), "name": "primary", **settings, "etcd": addresses})
         assert dcs.take_leader()
         dcs._client.set_base_uri(first_url)
         created, failures = self.committed(dcs.leader_path)["createdIndex"], []
@@ -221,7 +240,7 @@ class Clients:
             began = time.monotonic()
             if failure := failure_of(keep_leading):
                 failures.append("after %.0f s: %s" % (max(self.age_s(), 0), failure))
-            return began + PATRONI["loop_wait"] - time.monotonic()
+            return began + settings["loop_wait"] - time.monotonic()
         thread = self.repeat(step, delay_s)
 
         def check():
