@@ -57,6 +57,14 @@ static bool leads_to(const char *path, int fd)
            opened.st_ino == named.st_ino;
 }
 
+/* Unlike access, this uses the capabilities of the process. Sets errno if the answer is no. */
+static bool exists(const char *path)
+{
+    struct stat status;
+
+    return stat(path, &status) == 0;
+}
+
 static const char *without_root(const char *directory)
 {
     return strcmp(directory, "/") == 0 ? "" : directory;
@@ -146,13 +154,12 @@ static bool is_our_state(const struct destination *d, int home, struct buf *owne
 {
     if (owner->len > 0)
         return strcmp(buf_cstr(owner), d->path.ptr) == 0 ||
-               (d->spared.state != NULL &&
-                (access(owner->ptr, F_OK) != 0 || leads_to(owner->ptr, home)));
+               (d->spared.state != NULL && (!exists(owner->ptr) || leads_to(owner->ptr, home)));
     if (home == d->parent || !is_used(d->marks_path.ptr))
         return true;
     buf_add(owner, d->work_path.ptr, (size_t)(state_name(d) - d->work_path.ptr));
     buf_span(owner, buf_as_span(&d->name));
-    return access(buf_cstr(owner), F_OK) != 0;
+    return !exists(buf_cstr(owner));
 }
 
 static int check_record(const struct destination *d, int home, struct err *e)
@@ -326,7 +333,7 @@ static int open_and_move(struct destination *d, struct destination *old, const c
                          struct err *e)
 {
     struct err why;
-    bool has_old = access(old->marks_path.ptr, F_OK) == 0 || errno != ENOENT;
+    bool has_old = exists(old->marks_path.ptr) || errno != ENOENT;
     int old_rc = has_old ? open_state(old, old->parent, &why) : 0;
     int rc = old_rc == ERR_LOCKED ? refuse_locked(e) : open_in_state_dir(d, old, state_dir, e);
 
@@ -367,7 +374,7 @@ static int open_beside(struct destination *d, const char *parent, bool has_claim
     set_state_paths(d, parent, d->given_parent.ptr);
     /* Anybody who can read the directory can claim a name. But a pull with --state-dir would have
      * taken the state away, so where the state is still here, its own lock decides. */
-    if (!has_claim && access(d->marks_path.ptr, F_OK) != 0)
+    if (!has_claim && !exists(d->marks_path.ptr))
         return refuse_locked(e);
 
     int rc = open_state(d, d->parent, e);

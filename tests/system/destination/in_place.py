@@ -13,6 +13,8 @@ from system.pull.machine import RELOAD, Machine, content
 FIRST = {"same": b"1", "changed": b"2", "gone": {"d": {"a": b"3"}}, "file": b"4", "directory": {"a": b"5"}}
 SECOND = {"same": b"1", "changed": b"6", "new": {"a": b"7", "empty": {}}, "file": {"a": b"8"}, "directory": b"9"}
 NOTICE = "its files are replaced one by one"
+# The capability only lets it reach the program and its home.
+OTHER_USER = "setpriv", "--reuid=7", "--regid=7", "--groups=8", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"
 
 
 def test_directory_stays():
@@ -66,24 +68,39 @@ def test_mount_point():
     changes_by_itself("mount -t tmpfs none root && mkdir root/lost+found", "root")
 
 
+def skip_without_other_user():
+    if os.geteuid() != 0 or not shutil.which("setpriv") or subprocess.run([*OTHER_USER, "true"], check=False).returncode != 0:
+        raise Skipped("cannot change the user")
+
+
+def pull_as_other_user(m, *options, status=0):
+    with Background(["env", "ASAN_OPTIONS=detect_leaks=0", *OTHER_USER, *m.ctl_words("pull", *options)], cwd=m.home) as pull:
+        assert pull.ended() == status, pull.text()
+        return pull.text()
+
+
 def test_volume_of_another_user():
-    if os.geteuid() != 0 or not shutil.which("setpriv"):
-        raise Skipped("needs root and setpriv")
+    skip_without_other_user()
     with Machine() as m:
         m.dest.mkdir()
         os.chown(m.dest, 0, 8)
         m.dest.chmod(0o2775)
         os.chown(m.home, 7, 7)
-        # The capability only lets it reach the program and its home.
-        user = ["setpriv", "--reuid=7", "--regid=7", "--groups=8", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
-        if subprocess.run(user + ["true"], check=False).returncode != 0:
-            raise Skipped("cannot change the user")
         for tree in FIRST, SECOND:
             m.replace(tree)
-            with Background(["env", "ASAN_OPTIONS=detect_leaks=0", *user, *m.ctl_words("pull", "--mode", "440", "/web", "dest")],
-                            cwd=m.home) as pull:
-                assert pull.ended() == 0 and content(m.dest) == tree
+            pull_as_other_user(m, "--mode", "440", "/web", "dest")
+            assert content(m.dest) == tree
         assert m.dest.stat()[0:6:4] == (0o42775, 0) and (m.dest / "changed").stat()[4:6] == (7, 8)
+
+
+def test_user_with_capabilities_needs_no_state_beside():
+    skip_without_other_user()
+    with Machine() as m:
+        m.dest.mkdir()
+        os.chown(m.dest, 7, 7)
+        m.store({"a": "1"})
+        pull_as_other_user(m, "--state-dir", "dest", "/web", "dest")
+        assert content(m.dest / "a") == b"1"
 
 
 if __name__ == "__main__":
