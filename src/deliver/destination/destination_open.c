@@ -229,8 +229,7 @@ static int imitate_parent(const struct destination *d, struct err *e)
 {
     struct files_rights rights = {0};
     int rc = files_rights_read(d->parent, &rights);
-    bool gives_group =
-        (rights.mode & S_ISGID) != 0 && (geteuid() == 0 || group_member(rights.group) != 0);
+    bool gives_group = (rights.mode & S_ISGID) != 0 && files_group_is_ours(rights.group);
 
     rights.mode = S_IRWXU | (gives_group ? S_ISGID : 0);
     rights.user = geteuid();

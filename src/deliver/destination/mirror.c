@@ -215,10 +215,19 @@ static int mirror_file(const struct mirror *m, const struct side *from, const st
 
 static name_step mirror_name;
 
+/* Whether the top is a directory that files_compare leaves as it is, or our copy of one. */
+static bool top_stays(const struct mirror *m, const struct files_rights *from,
+                      const struct files_rights *to)
+{
+    if (!files_rights_are_ours(from->user) || !files_rights_are_ours(to->user))
+        return true;
+    return m->spared->state != NULL && from->group != to->group &&
+           !(files_group_is_ours(from->group) && files_group_is_ours(to->group));
+}
+
 static int mirror_directory(struct mirror *m, const struct side *from, const struct side *to)
 {
-    bool sets_rights = m->depth > 0 || (files_rights_are_ours(from->rights.user) &&
-                                        files_rights_are_ours(to->rights.user));
+    bool sets_rights = m->depth > 0 || !top_stays(m, &from->rights, &to->rights);
     struct files_rights writable = from->rights;
 
     if (geteuid() != 0)

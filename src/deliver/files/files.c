@@ -35,7 +35,7 @@ static struct files_rights wanted_rights(const struct files *f, const struct con
         /* Only root can give a file away. That must not keep the content from returning. */
         if (!files_rights_are_ours(rights.user))
             rights.user = is->user;
-        if (geteuid() != 0 && group_member(rights.group) == 0 && rights.group != getegid())
+        if (!files_group_is_ours(rights.group))
             rights.group = is->group;
     }
     return files_access_apply(f->access, f->content, node, f->name, rights, is_new);
@@ -154,7 +154,7 @@ static int walk(struct files *f, int dir, bool compares, struct err *e)
 }
 
 /* A directory of another user, such as a volume of a container, stays as it is. Our own copy of it
- * only has to pass on its group. */
+ * only has to pass on its group. So does one around the state, if no copy could get its group. */
 static void find_whether_top_stays(struct files *f)
 {
     struct files_found *top = &f->found[0];
@@ -162,7 +162,12 @@ static void find_whether_top_stays(struct files *f)
     if (!S_ISDIR(top->status.stx_mode))
         return;
     f->top_stays = file_tree_is_mount(&top->status);
-    if (files_rights_are_ours(top->rights.user) || (f->access->has_user && !f->top_stays))
+
+    bool is_ours = files_rights_are_ours(top->rights.user);
+    bool lacks_group = f->spared != NULL && f->spared->state != NULL &&
+                       (top->rights.mode & S_ISGID) == 0 && !files_group_is_ours(top->rights.group);
+
+    if (!lacks_group && (is_ours || (f->access->has_user && !f->top_stays)))
         return;
     f->top_stays = top->is_unchanged = true;
     top->rights.user = geteuid();

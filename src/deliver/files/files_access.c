@@ -95,6 +95,11 @@ bool files_rights_are_ours(uid_t user)
     return geteuid() == 0 || geteuid() == user;
 }
 
+bool files_group_is_ours(gid_t group)
+{
+    return geteuid() == 0 || getegid() == group || group_member(group) != 0;
+}
+
 void files_rights_fini(struct files_rights *rights)
 {
     buf_fini(&rights->acl);

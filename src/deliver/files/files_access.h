@@ -36,6 +36,8 @@ int files_rights_set(int fd, const struct files_rights *rights, struct err *e) C
 bool files_rights_equal(const struct files_rights *a, const struct files_rights *b);
 /* Whether this process may change the rights of a file of `user`. */
 bool files_rights_are_ours(uid_t user);
+/* Whether this process may give a file to `group`. */
+bool files_group_is_ours(gid_t group);
 void files_rights_fini(struct files_rights *rights);
 
 /* `path` is relative to a pulled directory, or it is the name of a single file. */

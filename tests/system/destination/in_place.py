@@ -103,6 +103,26 @@ def test_user_with_capabilities_needs_no_state_beside():
         assert content(m.dest / "a") == b"1"
 
 
+def test_own_volume_of_another_group():
+    """That is what `chown USER VOLUME` leaves."""
+    skip_without_other_user()
+    options = "--state-dir", "dest", "/web", "dest"
+    with Machine() as m:
+        m.dest.mkdir()
+        os.chown(m.dest, 7, 9)
+        m.dest.chmod(0o755)
+        m.replace({"a": "1"})
+        pull_as_other_user(m, *options)
+        m.replace({"b": "2"})
+        pull_as_other_user(m, "--check", "false", *options, status=6)
+        assert content(m.dest / "a") == b"1"
+        m.replace({"b": "3"})
+        pull_as_other_user(m, "--reload", "true", *options)
+        pull_as_other_user(m, "--reload", "false", *options)
+        assert sorted(os.listdir(m.dest)) == [".dest.copse", "b"]
+        assert (m.dest.stat().st_mode & 0o7777, m.dest.stat().st_gid) == (0o755, 9)
+
+
 if __name__ == "__main__":
     os.umask(0o022)
     sys.exit(run(jobs=4))
