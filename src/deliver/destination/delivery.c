@@ -15,7 +15,15 @@
 
 /* ---- warnings ---- */
 
-enum warning { WARN_BRACES, WARN_ONE_FILE, WARN_EXCLUDE, WARN_PATTERN, WARN_IN_PLACE, WARN_STATE };
+enum warning {
+    WARN_BRACES,
+    WARN_ONE_FILE,
+    WARN_EXCLUDE,
+    WARN_PATTERN,
+    WARN_IN_PLACE,
+    WARN_STATE,
+    WARN_GROUP,
+};
 
 static void warn_once(struct delivery *d, enum warning which, const char *text)
 {
@@ -56,6 +64,10 @@ static void warn_of_options(struct delivery *d, const struct files *files)
             d, WARN_STATE,
             "is a mount point, and its state is outside. A new container would lose the state "
             "and refuse these files, so give the destination as --state-dir too");
+    if (s->state_dir != NULL && files->differ && destination_loses_group(&d->destination))
+        warn_once(d, WARN_GROUP,
+                  "with --state-dir, files cannot get the group that their directory gives to new "
+                  "files; add this user to that group");
     if (!s->warns)
         return;
     if (s->reload != NULL && strstr(s->reload, "{}") != NULL)

@@ -412,6 +412,15 @@ bool destination_is_open(const struct destination *d)
            leads_to(d->given_parent.ptr, d->parent);
 }
 
+bool destination_loses_group(const struct destination *d)
+{
+    struct stat parent, stage;
+
+    return d->spared.state == NULL && fstat(d->parent, &parent) == 0 &&
+           fstat(d->stage, &stage) == 0 && (parent.st_mode & S_ISGID) != 0 &&
+           stage.st_gid != parent.st_gid;
+}
+
 void destination_close(struct destination *d)
 {
     const int fds[] = {d->parent, d->work, d->stage, d->marks_file};

@@ -123,6 +123,20 @@ def test_own_volume_of_another_group():
         assert (m.dest.stat().st_mode & 0o7777, m.dest.stat().st_gid) == (0o755, 9)
 
 
+def test_warns_if_the_state_cannot_give_the_group():
+    skip_without_other_user()
+    for group in 8, 9:
+        with Machine() as m:
+            os.chown(m.home, 7, 7)
+            m.dest.mkdir()
+            os.chown(m.dest, 7, group)
+            m.dest.chmod(0o2750)
+            m.store("1")
+            assert "Warning" not in pull_as_other_user(m, "/web", "dest/a") and (m.dest / "a").stat().st_gid == group
+            text = pull_as_other_user(m, "--state-dir", "state", "/web", "dest/b")
+            assert ("add this user to that group" in text) == ((m.dest / "b").stat().st_gid != group) == (group == 9), text
+
+
 if __name__ == "__main__":
     os.umask(0o022)
     sys.exit(run(jobs=4))
