@@ -137,8 +137,8 @@ static struct verdicts judge(const struct tls *t, struct tls_set *fresh, int64_t
     return verdict_judge(fresh, &t->conf, now_s);
 }
 
-/* Replaces *FRESH, whose certificate has a fault, by a set with the old certificate and the new CA
- * file and CRL, if that works and is better. */
+/* Replaces *FRESH, whose certificate fails, by a set with the old certificate and the new CA file
+ * and CRL, if that works. */
 static void hold_back(const struct tls *t, struct tls_set **fresh, struct verdicts *verdicts)
 {
     struct err told; /* by the reading of *FRESH */
@@ -149,7 +149,7 @@ static void hold_back(const struct tls *t, struct tls_set **fresh, struct verdic
 
     struct verdicts old = judge(t, kept, verdicts->from_s);
 
-    if (old.cert.grade > TLS_DOUBTFUL || old.cert.grade >= verdicts->cert.grade) {
+    if (old.cert.grade > TLS_DOUBTFUL) {
         set_unref(kept);
         return;
     }
@@ -168,7 +168,7 @@ static void put_in_use(struct tls *t, struct tls_set *fresh, bool is_news, int64
     struct verdicts verdicts = judge(t, fresh, now_s);
     struct tls_set *old = t->set;
 
-    if (old != NULL && verdicts.cert.fault != NULL)
+    if (old != NULL && verdicts.cert.grade > TLS_DOUBTFUL)
         hold_back(t, &fresh, &verdicts);
     if (is_news || verdicts.cert.fault != t->verdicts.cert.fault ||
         verdicts.cert.is_held_back != t->verdicts.cert.is_held_back)

@@ -519,6 +519,21 @@ def test_a_certificate_that_fails_is_held_back_while_the_old_one_works():
             assert b.shown(b.peer) == (f.top / "m.new").read_text() and not b.due() and not b.problems()
 
 
+def test_a_doubt_holds_no_renewal_back():
+    with Files() as f, Member() as behind:
+        f.issue("ca", 900)
+        for kind in "both", "any", "server":
+            f.issue("m." + kind, 400, by="ca", kind=kind)
+        with TlsPeer(*f.peer_flags(["m.both"], ["ca"])) as m:
+            f.join("cert.pem", "m.any")  # it names no host
+            m.reread()
+            assert m.shown(m.peer) == (f.top / "m.any").read_text() and "tls.doubtful" in m.log() and not m.due(), m.log()
+        with Proxy(*f.identity("cert.pem", ["m.both"]), "--trusted-ca-file", str(f.top / "ca"), of=[behind]) as p:
+            f.join("cert.pem", "m.server")  # the members may not ask for a certificate
+            p.logs("tls.no_client_auth")
+            assert "held back" not in p.log() and not due(p), p.log()
+
+
 def test_time_alone_ends_the_holding_back():
     with Files() as f:
         second = 1 / 86400
