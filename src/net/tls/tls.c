@@ -121,7 +121,7 @@ static void warn_of_fault(const struct tls *t, const struct tls_verdict *v)
 
     if (v->is_held_back)
         effect = "it is held back until the old certificate fails too, or until a restart";
-    else if (v->grade == TLS_DOUBTFUL)
+    else if (v->grade == TLS_DOUBTFUL || v->grade == TLS_UNLISTED)
         effect = "handshakes may fail";
     else if (!tls_verdict_is_bad(v))
         return;
@@ -138,7 +138,7 @@ static struct verdicts judge(const struct tls *t, struct tls_set *fresh, int64_t
 }
 
 /* Replaces *FRESH, whose certificate fails, by a set with the old certificate and the new CA file
- * and CRL, if that works. */
+ * and CRL, if that works and is better. */
 static void hold_back(const struct tls *t, struct tls_set **fresh, struct verdicts *verdicts)
 {
     struct err told; /* by the reading of *FRESH */
@@ -149,7 +149,7 @@ static void hold_back(const struct tls *t, struct tls_set **fresh, struct verdic
 
     struct verdicts old = judge(t, kept, verdicts->from_s);
 
-    if (old.cert.grade > TLS_DOUBTFUL) {
+    if (old.cert.grade > TLS_UNLISTED || old.cert.grade >= verdicts->cert.grade) {
         set_unref(kept);
         return;
     }
@@ -246,6 +246,7 @@ int tls_new(struct tls **out, const struct tls_conf *conf, struct err *e)
                                 .own_hosts =
                                     mem_strdup(conf->own_hosts != NULL ? conf->own_hosts : ""),
                                 .is_for_peers = conf->is_for_peers,
+                                .is_proxy = conf->is_proxy,
                                 .serves = conf->serves,
                                 .calls = conf->calls,
                                 .remedy = conf->remedy};

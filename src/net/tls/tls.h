@@ -29,6 +29,7 @@ struct tls_conf {
     const char *min_version, *max_version; /* "TLS1.2", "TLS1.3", or "" for any of both */
     const char *own_hosts; /* by which the other side calls us, comma-separated; NULL: unknown */
     bool is_for_peers;     /* the other side is a member, and has the same CA file and CRL */
+    bool is_proxy;         /* but a proxy's CA file need not have the CA of its own certificate */
     bool serves, calls;    /* the certificate is shown by a listener; to the members that we call */
     const char *remedy; /* a constant that says how to renew the certificate; NULL: TLS_REMEDY */
 };
@@ -48,6 +49,7 @@ struct tls_expiry {
 enum tls_grade {
     TLS_WORKS,
     TLS_DOUBTFUL, /* it depends on the other side's library, or on settings that we cannot see */
+    TLS_UNLISTED, /* our CA file does not vouch for it, but that of the other side may */
     TLS_EXPIRED,  /* the expiry of the certificate file or of the CA file shows which has */
     TLS_REFUSED,
     TLS_NO_HANDSHAKE, /* a listener cannot even begin one */

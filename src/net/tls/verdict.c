@@ -35,6 +35,9 @@ static const struct tls_fault no_issuer = {
     UNUSABLE, "its chain leads to no CA in --peer-trusted-ca-file",
     "Append its intermediate certificates, as in certbot's fullchain.pem, or add its CA to that "
     "file on all members."};
+static const struct tls_fault unlisted = {
+    DOUBTFUL, "its chain leads to no CA in --peer-trusted-ca-file",
+    "Check that it has its intermediate certificates, and that all members trust it or its CA."};
 static const struct tls_fault revoked = {UNUSABLE, "it or its CA is revoked",
                                          "Replace it with a new certificate and key."};
 static const struct tls_fault weak = {
@@ -242,6 +245,14 @@ static void judge_certificate(struct tls_verdict *v, const struct tls_set *set,
         judge_calling(v, set, conf);
 
     unsigned status = verify(set, knows_cas, is_asked_for, now_s);
+    /* Members may list only each other's self-signed certificates, and a proxy's certificate may
+     * come from the CA for clients. */
+    if (knows_cas && explain(status) == &no_issuer &&
+        (conf->is_proxy || expiry_is_root(set->chain.items[0]))) {
+        blame(v, TLS_UNLISTED, &unlisted);
+        knows_cas = false;
+        status = verify(set, knows_cas, is_asked_for, now_s);
+    }
     if (status != 0)
         blame(v, status == GNUTLS_CERT_EXPIRED ? TLS_EXPIRED : TLS_REFUSED,
               knows_cas || !(status & GNUTLS_CERT_SIGNATURE_FAILURE) ? explain(status) : &invalid);

@@ -62,6 +62,11 @@ static char *fixture(const struct options *o, const char *name, const char *file
     return path;
 }
 
+static bool is_proxy(const struct options *o)
+{
+    return o->listen_peer.n == 0;
+}
+
 /* The settings of T, with the certificate CERT, for no use yet. */
 static struct tls_conf conf_of(const struct options *o, const struct options_tls *t,
                                const char *cert, const char *key)
@@ -77,18 +82,14 @@ static struct tls_conf conf_of(const struct options *o, const struct options_tls
                             .cipher_suites = o->cipher_suites,
                             .min_version = o->tls_min_version,
                             .max_version = o->tls_max_version,
-                            .is_for_peers = for_peers};
+                            .is_for_peers = for_peers,
+                            .is_proxy = is_proxy(o)};
     if (cert != t->cert_file && cert != t->client_cert_file) /* it was made here */
         conf.remedy = renews_itself(o, for_peers)
                           ? "Restart the member, which then renews this certificate."
                           : "Delete the file and restart the server, which then makes a new one. "
                             "Give that to all who trust the old one.";
     return conf;
-}
-
-static bool is_proxy(const struct options *o)
-{
-    return o->listen_peer.n == 0;
 }
 
 static int open_side(struct tls **out, const struct options *o, const struct tls_conf *conf,

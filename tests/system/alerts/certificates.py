@@ -442,6 +442,43 @@ def test_a_doubt_is_logged_and_raises_no_alarm():
                 assert re.search("tls.doubtful .*" + reason, m.log()) and not m.due() and not m.problems(), m.log()
 
 
+def test_members_that_list_only_each_other_raise_no_alarm():
+    with Files() as f, Cluster(2, member=TlsPeer) as c:
+        a, b = c.all
+        for m, other in (a, b), (b, a):
+            own = f.issue("top-" + m.name, 400, kind="both")
+            m.flags += [*f.identity(m.name + ".pem", [own], "--peer-"), "--peer-trusted-ca-file", str(f.top / ("top-" + other.name))]
+        c.start()
+        assert "tls.doubtful" in a.log() and not a.due() and not a.problems(), a.log()
+        f.join("m1.pem", f.issue("top-m1.new", 900, kind="both"))
+        a.logs("tls.reloaded")
+        f.join("m1.pem", f.issue("top-m1.expired", -1, kind="both"))
+        a.logs("it is held back")
+
+
+def test_a_self_signed_renewal_waits_for_a_ca_file_that_lists_the_old_one():
+    with Files() as f:
+        for name in "old", "new":
+            f.issue(name, 400, kind="both")
+        with TlsPeer("--peer-cert-file", f.join("pair.pem", "old", "old.key"), "--peer-key-file", str(f.top / "pair.pem"),
+                     "--peer-trusted-ca-file", f.join("ca.pem", "old")) as m:
+            f.join("pair.pem", "new", "new.key")
+            m.logs("it is held back")
+            f.join("ca.pem", "old", "new")
+            m.logs("tls.reloaded")
+
+
+def test_a_proxy_with_a_certificate_from_the_ca_for_clients_raises_no_alarm():
+    with Files() as f:
+        f.issue("m", 400, by=f.issue("top", 900), kind="server")
+        f.issue("guest", 400, by=f.issue("top2", 900), kind="client")
+        m, https = Member(*f.identity("m.pem", ["m"]), "--trusted-ca-file", str(f.top / "top2")), free_url().replace("http:", "https:")
+        m.flags += ["--listen-client-urls", m.url + "," + https, "--advertise-client-urls", https]
+        with m, Proxy(*f.peer_flags(["guest"], ["top"]), of=[m]) as p:
+            p.insist("/k", "1")
+            assert not due(p) and "tls.unusable" not in p.log(), p.log()
+
+
 def get(url, context, session=None):
     """Returns the TLS session of a request. Raises SSLError for an alert."""
     with socket.create_connection(("127.0.0.1", urllib.parse.urlsplit(url).port), PATIENCE_S) as plain, \
