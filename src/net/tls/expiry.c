@@ -1,5 +1,7 @@
 #include "net/tls/expiry.h"
 
+#include "base/mem.h"
+
 #include <string.h>
 
 #define PATH_STEPS_MAX 16 /* CAs may have signed each other */
@@ -74,11 +76,26 @@ bool expiry_is_root(gnutls_x509_crt_t crt)
     return gnutls_x509_crt_check_issuer(crt, crt) != 0;
 }
 
-/* Checks the signature, because a new CA often has the name of the old one. */
+typedef int name_reader(gnutls_x509_crt_t crt, gnutls_datum_t *name);
+
+static bool is_same_name(name_reader *of_a, gnutls_x509_crt_t a, name_reader *of_b,
+                         gnutls_x509_crt_t b)
+{
+    gnutls_datum_t x = {0}, y = {0};
+    bool same = of_a(a, &x) == 0 && of_b(b, &y) == 0 && x.size == y.size &&
+                memcmp(x.data, y.data, x.size) == 0;
+    gnutls_free(x.data);
+    gnutls_free(y.data);
+    return same;
+}
+
+/* Checks the signature, because a new CA often has the name of the old one. The names come first,
+ * because gnutls_x509_crt_check_issuer is slow when they differ. */
 static bool has_signed(gnutls_x509_crt_t ca, gnutls_x509_crt_t crt)
 {
     unsigned status;
-    return gnutls_x509_crt_check_issuer(crt, ca) &&
+    return is_same_name(gnutls_x509_crt_get_raw_issuer_dn, crt, gnutls_x509_crt_get_raw_dn, ca) &&
+           gnutls_x509_crt_check_issuer(crt, ca) &&
            gnutls_x509_crt_verify(crt, &ca, 1, GNUTLS_VERIFY_DISABLE_TIME_CHECKS, &status) == 0 &&
            status == 0;
 }
@@ -128,21 +145,20 @@ static gnutls_x509_crt_t find_top(struct certificates authorities, gnutls_x509_c
     return ca;
 }
 
+/* Where a CA stands in its file. It is found once for each, because that verifies signatures. */
+struct place {
+    gnutls_x509_crt_t top;
+    bool has_root; /* `top` is one */
+    bool is_issuing;
+};
+
 /* If the file lacks their root, only its name is known. */
-static bool have_same_root(struct certificates authorities, gnutls_x509_crt_t a,
-                           gnutls_x509_crt_t b)
+static bool have_same_root(const struct place *a, const struct place *b)
 {
-    gnutls_datum_t x = {0}, y = {0};
-    a = find_top(authorities, a);
-    b = find_top(authorities, b);
-    if (expiry_is_root(a) || expiry_is_root(b))
-        return a == b;
-    bool same = gnutls_x509_crt_get_raw_issuer_dn(a, &x) == 0 &&
-                gnutls_x509_crt_get_raw_issuer_dn(b, &y) == 0 && x.size == y.size &&
-                memcmp(x.data, y.data, x.size) == 0;
-    gnutls_free(x.data);
-    gnutls_free(y.data);
-    return same;
+    if (a->has_root || b->has_root)
+        return a->top == b->top;
+    return is_same_name(gnutls_x509_crt_get_raw_issuer_dn, a->top,
+                        gnutls_x509_crt_get_raw_issuer_dn, b->top);
 }
 
 /* Neither a root, nor a CA between the root and another CA of the file. */
@@ -156,13 +172,26 @@ static bool is_issuing(struct certificates authorities, gnutls_x509_crt_t ca)
     return true;
 }
 
-/* Returns true if `list` has a later certificate for the key of `ca`. */
+/* Returns one for each CA. The caller frees them. */
+static struct place *find_places(struct certificates authorities)
+{
+    struct place *places = mem_zalloc(authorities.n * sizeof(*places));
+    for (unsigned i = 0; i < authorities.n; i++) {
+        gnutls_x509_crt_t ca = authorities.items[i], top = find_top(authorities, ca);
+        places[i] = (struct place){top, expiry_is_root(top), is_issuing(authorities, ca)};
+    }
+    return places;
+}
+
+/* Returns true if `list` has a later certificate for the name and key of `ca`. */
 static bool is_renewed_in(struct certificates list, gnutls_x509_crt_t ca)
 {
     unsigned char a[64], b[64];
     for (unsigned i = 0; i < list.n; i++) {
         size_t a_bytes = sizeof(a), b_bytes = sizeof(b);
         if (end_of(list.items[i]) > end_of(ca) &&
+            is_same_name(gnutls_x509_crt_get_raw_dn, ca, gnutls_x509_crt_get_raw_dn,
+                         list.items[i]) &&
             gnutls_x509_crt_get_key_id(ca, 0, a, &a_bytes) == 0 &&
             gnutls_x509_crt_get_key_id(list.items[i], 0, b, &b_bytes) == 0 &&
             memcmp(a, b, a_bytes) == 0)
@@ -172,13 +201,14 @@ static bool is_renewed_in(struct certificates list, gnutls_x509_crt_t ca)
 }
 
 /* Any later CA succeeds a root, because nothing shows whether a root issues certificates itself. */
-static bool has_successor(struct certificates authorities, gnutls_x509_crt_t ca)
+static bool has_successor(struct certificates authorities, const struct place *places, unsigned at)
 {
+    gnutls_x509_crt_t ca = authorities.items[at];
     bool is_root = expiry_is_root(ca);
     for (unsigned i = 0; i < authorities.n; i++) {
         gnutls_x509_crt_t other = authorities.items[i];
         if (end_of(other) > end_of(ca) &&
-            (is_root || (is_issuing(authorities, other) && have_same_root(authorities, ca, other))))
+            (is_root || (places[i].is_issuing && have_same_root(&places[at], &places[i]))))
             return true;
     }
     return is_renewed_in(authorities, ca);
@@ -195,12 +225,17 @@ struct tls_expiry expiry_of_authorities(struct certificates authorities, struct 
                                         int64_t now_s)
 {
     struct tls_expiry first = EXPIRY_NEVER;
+    if (authorities.n == 0)
+        return first;
+
+    struct place *places = find_places(authorities);
     count_up_to_root(&first, authorities, own.anchor, now_s);
     for (unsigned i = 0; i < authorities.n; i++) {
         gnutls_x509_crt_t ca = authorities.items[i];
-        if (!has_successor(authorities, ca) &&
+        if (!has_successor(authorities, places, i) &&
             !(own.anchor != NULL && is_renewed_in(own.chain, ca)))
             count_up_to_root(&first, authorities, ca, now_s);
     }
+    mem_free(places);
     return first;
 }

@@ -331,6 +331,15 @@ def test_only_a_ca_that_is_in_use_counts():
                 assert bool(re.search(r"tls\.expire.*/ca\.pem", m.log())) == warns, m.log()
 
 
+def test_a_server_starts_with_hundreds_of_issuing_cas():
+    """The copies stand for different CAs. A search of the file for each pair of them takes longer than the tests wait."""
+    with Files() as f:
+        f.issue("early", 3, by=f.issue("top", 900))
+        f.issue("m", 400, by=f.issue("late", 800, by=f.issue("top2", 900)), kind="both")
+        with TlsPeer(*f.peer_flags(["m"], ["top", "top2", *["early", "late"] * 200])) as m:
+            assert m.due() == ["ca.pem"]
+
+
 def test_a_short_lived_certificate_does_not_hide_its_ca():
     with Files() as f:
         f.issue("m", 1, by=f.issue("ca", 20), kind="both", days_old=0)
