@@ -282,7 +282,7 @@ static int describe_member(struct identity *id, const struct planned_member *m)
     rc = rc < 0 ? rc : gnutls_x509_crt_set_key_usage(crt, GNUTLS_KEY_DIGITAL_SIGNATURE);
     rc = rc < 0 ? rc : gnutls_x509_crt_set_key_purpose_oid(crt, GNUTLS_KP_TLS_WWW_SERVER, 0);
     rc = rc < 0 ? rc : gnutls_x509_crt_set_key_purpose_oid(crt, GNUTLS_KP_TLS_WWW_CLIENT, 0);
-    rc = rc < 0 ? rc : add_hosts(crt, m->host);
+    rc = rc < 0 ? rc : add_hosts(crt, m->at.host);
     return rc < 0 ? rc : add_hosts(crt, m->extra.text);
 }
 

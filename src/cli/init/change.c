@@ -67,7 +67,7 @@ static int change_one(struct planned_change *c, const char *word, struct err *e)
         return e->code;
     if (c->kind == CHANGE_MOVE && !change_is_new_address(c, &c->after.members[c->after.n - 1]))
         return err_set(e, ERR_USAGE, "%s is at %s already. Give its new address as NAME=HOST",
-                       c->subject->name, c->subject->host);
+                       c->subject->name, c->subject->at.host);
     c->first_joining = c->kind == CHANGE_REPLACE ? c->after.n - 1 : c->after.n;
     return 0;
 }
@@ -87,7 +87,8 @@ static int change_extra_hosts(struct planned_change *c, const char *word, struct
         return err_wrap(e, "%.100s", word);
     if (!planned_member_same_address(old, &given))
         return err_set(e, ERR_USAGE, "%s is at %s, with ports %u and %u. Only --move changes that",
-                       old->name, old->host, old->ports[CLIENT_PORT], old->ports[PEER_PORT]);
+                       old->name, old->at.host, old->at.ports[CLIENT_PORT],
+                       old->at.ports[PEER_PORT]);
     c->after.members[old - c->before.members] = given;
     return 0;
 }

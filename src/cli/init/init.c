@@ -106,8 +106,8 @@ static int plan_trusted(struct init *in, const char *member, enum file_kind kind
  * its old address until the cluster knows of the move. Returns a string for mem_free. */
 static char *more_hosts_of(const struct planned_change *c, const struct planned_member *m)
 {
-    if (c->kind == CHANGE_MOVE && strcmp(c->subject->host, m->host) != 0)
-        return mem_printf("%s,%s", c->subject->host, c->after.extra.text);
+    if (c->kind == CHANGE_MOVE && strcmp(c->subject->at.host, m->at.host) != 0)
+        return mem_printf("%s,%s", c->subject->at.host, c->after.extra.text);
     return mem_strdup(c->after.extra.text);
 }
 

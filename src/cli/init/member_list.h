@@ -4,14 +4,10 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/proto/limits.h"
-
-#include <netinet/in.h>
+#include "base/proto/member_address.h"
 
 #define MEMBER_NAME_BYTES 63
-#define MEMBER_HOST_BYTES 253 /* as the DNS allows */
 #define EXTRA_HOSTS_BYTES 1000
-
-enum member_port { CLIENT_PORT, PEER_PORT, MEMBER_PORTS };
 
 /* Further names and addresses for a certificate: comma-separated, each in the form of `host`. */
 struct extra_hosts {
@@ -20,10 +16,7 @@ struct extra_hosts {
 
 struct planned_member {
     char name[MEMBER_NAME_BYTES + 1];
-    char host[MEMBER_HOST_BYTES + 1]; /* in its shortest form, without brackets */
-    unsigned char address[sizeof(struct in6_addr)];
-    size_t address_bytes; /* 0: the host is a name */
-    unsigned ports[MEMBER_PORTS];
+    struct member_address at;
     struct extra_hosts extra;
 };
 

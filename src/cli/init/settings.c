@@ -72,10 +72,7 @@ static void set_urls(struct buf *yaml, const struct planned_member *m, enum memb
 {
     struct buf listen = {0}, advertise = {0};
 
-    if (m->address_bytes > 0)
-        planned_member_url(&listen, m, port);
-    else
-        buf_printf(&listen, "https://0.0.0.0:%u", m->ports[port]);
+    member_address_listen_url(&listen, &m->at, port, true);
     planned_member_url(&advertise, m, port);
     set_line(yaml, listen_key, &listen);
     set_line(yaml, advertise_key, &advertise);

@@ -21,7 +21,7 @@ static bool is_service(const struct steps *s, const struct planned_member *m)
 
     for (const struct planned_member *other = list->members; other < list->members + list->n;
          other++)
-        if (strcmp(other->name, m->name) != 0 && strcmp(other->host, m->host) == 0)
+        if (strcmp(other->name, m->name) != 0 && strcmp(other->at.host, m->at.host) == 0)
             return false;
     return !planned_member_is_local(m);
 }
@@ -32,7 +32,7 @@ static void on_host(const struct steps *s, const struct planned_member *m, const
     char quote = strchr(command, '\'') != NULL ? '"' : '\'';
 
     if (is_service(s, m))
-        buf_printf(s->out, "  ssh %s %c%s%c\n", m->host, quote, command, quote);
+        buf_printf(s->out, "  ssh %s %c%s%c\n", m->at.host, quote, command, quote);
 }
 
 /* Only for a member that is no service. */
@@ -53,7 +53,8 @@ static void add_url(const struct steps *s, const struct planned_member *m, enum 
 static void add_copy(const struct steps *s, const struct planned_member *m, const char *name)
 {
     settings_path(s->out, s->dir, m->name, name);
-    buf_printf(s->out, m->address_bytes == sizeof(struct in6_addr) ? " '[%s]'" : " %s", m->host);
+    buf_printf(s->out, m->at.address_bytes == sizeof(struct in6_addr) ? " '[%s]'" : " %s",
+               m->at.host);
     buf_lit(s->out, ":/etc/copse/");
 }
 
@@ -61,7 +62,7 @@ static void add_copy(const struct steps *s, const struct planned_member *m, cons
  * scp cannot copy "DIR/.". */
 static void add_copy_of_all(const struct steps *s, const struct planned_member *m)
 {
-    buf_printf(s->out, "  ssh %s install -d /etc/copse && scp -rp ", m->host);
+    buf_printf(s->out, "  ssh %s install -d /etc/copse && scp -rp ", m->at.host);
     add_copy(s, m, "*");
 }
 
@@ -80,7 +81,7 @@ static void start(const struct steps *s, const struct planned_member *m)
         return;
     buf_lit(s->out, "  (cd ");
     settings_path(s->out, s->dir, "", m->name);
-    buf_printf(s->out, " && copse serve --config-file copse.yaml) &  # on %s\n", m->host);
+    buf_printf(s->out, " && copse serve --config-file copse.yaml) &  # on %s\n", m->at.host);
 }
 
 static void stop(const struct steps *s, const struct planned_member *m)
@@ -219,16 +220,16 @@ static void move_member(const struct steps *s)
     /* The update cuts the member off before it could respond, unless it is the only one. */
     update_peer_url(s, list->n > 1 ? &list->members[0] : old, m);
     stop(s, old);
-    if (strcmp(old->host, m->host) != 0) {
+    if (strcmp(old->at.host, m->at.host) != 0) {
         buf_printf(s->out, "\nOnly if %s and %s are different machines, move the data:\n\n",
-                   old->host, m->host);
+                   old->at.host, m->at.host);
         if (is_service(s, old) && is_service(s, m)) {
             set_data_aside(s, m);
             on_host(s, old, "touch " VARIABLES);
             buf_printf(s->out,
                        "  ssh %s tar -c -C / etc/default/copse etc/copse var/lib/copse/member | "
                        "ssh %s tar -x -C /\n",
-                       old->host, m->host);
+                       old->at.host, m->at.host);
             set_data_aside(s, old);
         } else {
             buf_printf(s->out, "  # %s: move its data directory, and leave no copy\n", m->name);
@@ -298,7 +299,7 @@ static void create_cluster(const struct steps *s)
         add_copy_of_all(s, m);
         /* enable --now would leave a server running that has the old settings. */
         buf_printf(s->out, " && ssh %s 'systemctl enable copse && systemctl restart copse'\n",
-                   m->host);
+                   m->at.host);
     }
     buf_lit(s->out, "\nThen log in:\n\n  . ");
     settings_path(s->out, s->dir, "admin", "env");
