@@ -12,6 +12,9 @@
 # directory for the write-ahead log, to keep it on another disk (default DATA-DIR/member/wal)
 #wal-dir: ""
 
+# where clients and members reach this member; sets the defaults of its four URLs
+#address: ""
+
 # comma-separated URLs to listen on for clients
 #listen-client-urls: http://127.0.0.1:2379
 
@@ -43,6 +46,9 @@
 #enable-v2: true
 
 # --- cluster ---
+
+# join the cluster of these hosts or peer URLs after member add, and never found one
+#join: ""
 
 # URLs that other members are told to use; the member's id is computed from them
 #initial-advertise-peer-urls: http://localhost:2380

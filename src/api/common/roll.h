@@ -1,4 +1,4 @@
-/* roll: the table of members as the handlers of /v2/members share it. Private to api. */
+/* roll: the table of members as the handlers of /v2/members share it. */
 #pragma once
 
 #include "api/common/call.h"

@@ -2,11 +2,14 @@
 #include "base/err.h"
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/num.h"
+#include "base/proto/member_address.h"
 #include "base/proto/peer_url.h"
 #include "base/text_quote.h"
 #include "cli/manage/commands.h"
 #include "client/common/members.h"
 #include "client/common/reply.h"
+#include "client/program/shell.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -153,18 +156,78 @@ static void warn_of_loopback(const json_t *members)
                 remote, local);
 }
 
+static uint64_t port_of(struct peer_url url)
+{
+    uint64_t port;
+
+    return num_u64(url.port, &port) ? port : 0;
+}
+
+/* Appends the --address that has this peer URL. */
+static void add_address(struct buf *out, struct peer_url url)
+{
+    unsigned port = (unsigned)port_of(url);
+
+    if (port == MEMBER_CLIENT_PORT + 1)
+        buf_span(out, url.host);
+    else
+        buf_printf(out, url.in_brackets ? "[%.*s]:%u:%u" : "%.*s:%u:%u", (int)url.host.len,
+                   url.host.ptr, port - 1, port);
+}
+
+static void add_flag(struct buf *line, const char *flag, const char *value)
+{
+    buf_printf(line, " --%s ", flag);
+    shell_word(line, span_of(value));
+}
+
+/* Shows the command that starts the new member, which has this ID, NAME and peer URL. */
+static void show_short_form(const json_t *members, const char *id, const char *name,
+                            const char *url)
+{
+    struct peer_url own = peer_url_split(peer_url_trim(span_of(url)));
+    struct buf address = {0}, join = {0}, line = {0};
+    json_t *m;
+    size_t i;
+
+    json_array_foreach(members, i, m)
+    {
+        struct peer_url other = peer_url_split(span_of(best_peer_url(m)));
+
+        if (strcmp(member_text(m, "id"), id) == 0)
+            continue;
+        buf_add(&join, ",", join.len > 0);
+        if (span_eq(other.scheme, own.scheme) && port_of(other) == MEMBER_CLIENT_PORT + 1)
+            buf_span(&join, other.host);
+        else
+            buf_span(&join, span_of(best_peer_url(m)));
+    }
+    add_address(&address, own);
+    add_flag(&line, "name", name);
+    add_flag(&line, "address", buf_cstr(&address));
+    add_flag(&line, "join", buf_cstr(&join));
+    fprintf(stderr, "\nInstead of these variables, the new host can use%s:\n  copse serve%s\n",
+            span_eq(own.scheme, SPAN("https")) ? " this, with the flags for its certificates"
+                                               : " this",
+            buf_cstr(&line));
+    buf_fini(&address);
+    buf_fini(&join);
+    buf_fini(&line);
+}
+
 /* Adds what the printed variables leave out. ID is that of the new member. */
-static void advise_on_addition(const json_t *members, const char *id)
+static void advise_on_addition(const json_t *members, const char *id, const struct opts *o)
 {
     const json_t *first = json_array_get(members, 0);
 
     if (strcmp(member_text(first, "id"), id) == 0)
         first = json_array_get(members, 1);
     fflush(stdout);
+    show_short_form(members, id, o->args[0], o->args[1]);
     warn_of_loopback(members);
     if (json_array_size(members) == 2)
         fprintf(stderr,
-                "Note: %s is no longer alone. Make sure that its settings have "
+                "Note: %s is no longer alone. Make sure that its settings have --join, "
                 "initial-cluster-state: existing, or COPSE_INITIAL_CLUSTER_STATE=existing. "
                 "Otherwise it would found a second, empty cluster if it lost its data.\n",
                 member_text(first, "name"));
@@ -196,7 +259,7 @@ enum exit_status member_add_run(struct session *s, const struct opts *o)
     else
         status = session_fail_bare(&f);
     if (rc == 0 && !session_is_etcdctl(s))
-        advise_on_addition(all, id);
+        advise_on_addition(all, id, o);
     json_decref(added);
     json_decref(all);
     buf_fini(&urls);

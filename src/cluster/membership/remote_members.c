@@ -94,32 +94,19 @@ int remote_members_may_found(const struct remote_members *r, struct span from,
     return m->n_client_urls > 0 ? bootstrapped(self->id, self->name, e) : 0;
 }
 
-static const struct founder *founder_of(const struct initial_cluster *f,
-                                        const struct command_member *m)
-{
-    for (unsigned i = 0; i < f->n; i++)
-        if (initial_cluster_same_urls(f->founders[i].peer_urls, f->founders[i].n_peer_urls,
-                                      m->peer_urls, m->n_peer_urls))
-            return &f->founders[i];
-    return NULL;
-}
-
 int remote_members_may_join(const struct remote_members *r, struct span from,
-                            const struct initial_cluster *f, const struct founder *self,
-                            uint64_t log_of, uint64_t *id, struct err *e)
+                            const struct founder *self, uint64_t log_of, uint64_t *id,
+                            struct err *e)
 {
-    const struct command_member *own = NULL, *unnamed = NULL;
-    for (unsigned i = 0; i < r->n; i++) {
-        const struct founder *is = founder_of(f, &r->m[i]);
-        if (is == self)
+    const struct command_member *own = NULL;
+    for (unsigned i = 0; i < r->n; i++)
+        if (initial_cluster_same_urls(self->peer_urls, self->n_peer_urls, r->m[i].peer_urls,
+                                      r->m[i].n_peer_urls))
             own = &r->m[i];
-        if (is == NULL)
-            unnamed = &r->m[i];
-    }
     if (own == NULL)
-        return err_set(e, ERR_FOREIGN,
+        return err_set(e, ERR_NOT_FOUND,
                        "%.*s has not been added to cluster %" PRIx64 " (says %.*s): on one of its "
-                       "members: copse member add %.*s %.*s, and start with what that prints",
+                       "members: copse member add %.*s %.*s",
                        (int)self->name.len, self->name.ptr, r->cluster_id, (int)from.len, from.ptr,
                        (int)self->name.len, self->name.ptr, (int)self->peer_urls[0].len,
                        self->peer_urls[0].ptr);
@@ -127,32 +114,32 @@ int remote_members_may_join(const struct remote_members *r, struct span from,
     /* Let in before: the cluster may have changed since, or who answers may be behind. */
     if (own->id == log_of)
         return 0;
-    if (own->n_client_urls > 0)
-        return bootstrapped(own->id, self->name, e);
-    if (unnamed != NULL)
-        return err_set(e, ERR_FOREIGN,
-                       "PeerURLs: no match found for existing member (%" PRIx64 ", %.*s, %.*s) in "
-                       "--initial-cluster: it must name all members of the cluster, as copse "
-                       "member list shows them",
-                       unnamed->id, (int)unnamed->name.len, unnamed->name.ptr,
-                       unnamed->n_peer_urls > 0 ? (int)unnamed->peer_urls[0].len : 0,
-                       unnamed->n_peer_urls > 0 ? unnamed->peer_urls[0].ptr : "");
-    if (r->n != f->n)
-        return err_set(e, ERR_FOREIGN,
-                       "member count is unequal: --initial-cluster names %u, the cluster has %u; "
-                       "name just its members, as copse member list shows them",
-                       f->n, r->n);
-    return 0;
+    return own->n_client_urls > 0 ? bootstrapped(own->id, self->name, e) : 0;
 }
 
 int remote_members_first_to_join(const struct remote_answer *said, unsigned n,
-                                 const struct initial_cluster *f, const struct founder *self,
-                                 uint64_t log_of, uint64_t *id, struct err *e)
+                                 const struct founder *self, uint64_t log_of, uint64_t *id,
+                                 struct err *e)
 {
+    int first = -1, refusal = 0;
     CP_ASSERT(n > 0);
-    for (unsigned i = 0; i < n; i++)
-        if (remote_members_may_join(said[i].remote, said[i].from, f, self, log_of, id,
-                                    i == 0 ? e : NULL) == 0)
-            return (int)i;
-    return ERR_FOREIGN;
+    for (unsigned i = 0; i < n; i++) {
+        struct err why;
+        uint64_t own_id = 0;
+        int rv = remote_members_may_join(said[i].remote, said[i].from, self, log_of, &own_id, &why);
+        if (rv != 0) {
+            if (refusal == 0 || (refusal == ERR_NOT_FOUND && rv == ERR_FOREIGN))
+                refusal = err_set(e, rv, "%s", why.text);
+        } else if (first < 0) {
+            first = (int)i;
+            *id = own_id;
+        } else if (said[i].remote->cluster_id != said[first].remote->cluster_id) {
+            return err_set(e, ERR_FOREIGN,
+                           "%.*s and %.*s belong to different clusters, and both have added this "
+                           "member: name only members of the cluster that it is to join",
+                           (int)said[first].from.len, said[first].from.ptr, (int)said[i].from.len,
+                           said[i].from.ptr);
+        }
+    }
+    return first >= 0 ? first : refusal;
 }

@@ -27,20 +27,20 @@ void remote_members_fini(struct remote_members *r);
 int remote_members_may_found(const struct remote_members *r, struct span from,
                              const struct initial_cluster *f, const struct founder *self,
                              struct err *e) CP_MUST_CHECK;
-/* May SELF join the cluster of R? *ID: as which member. It must have been added, and unless the log
- * that is here is its own already (LOG_OF: whose that is, 0: there is none) F must name the same
- * members, and no member of this id may have been at work. It says who it is before the first entry
- * has come. 0 or ERR_FOREIGN. */
+/* May SELF join the cluster of R? *ID: as which member. ERR_NOT_FOUND: it has not been added.
+ * ERR_FOREIGN: a member of this id has been at work, and the log here is not its own (LOG_OF: whose
+ * that is, 0: there is none). A member says who it is before the first entry has come. */
 int remote_members_may_join(const struct remote_members *r, struct span from,
-                            const struct initial_cluster *f, const struct founder *self,
-                            uint64_t log_of, uint64_t *id, struct err *e) CP_MUST_CHECK;
+                            const struct founder *self, uint64_t log_of, uint64_t *id,
+                            struct err *e) CP_MUST_CHECK;
 
 struct remote_answer {
     const struct remote_members *remote;
     struct span from; /* who */
 };
 /* The place of the first of SAID that lets SELF join: who was added a moment ago is not known to
- * every member yet. Else ERR_FOREIGN, with the reason of the first. */
+ * every member yet. ERR_FOREIGN: one of them refuses it, or two clusters would let it join.
+ * ERR_NOT_FOUND: none of them knows it. */
 int remote_members_first_to_join(const struct remote_answer *said, unsigned n,
-                                 const struct initial_cluster *f, const struct founder *self,
-                                 uint64_t log_of, uint64_t *id, struct err *e) CP_MUST_CHECK;
+                                 const struct founder *self, uint64_t log_of, uint64_t *id,
+                                 struct err *e) CP_MUST_CHECK;

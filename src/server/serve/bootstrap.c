@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/proto/peer_url.h"
 #include "server/peer/join.h"
 #include "server/serve/discover.h"
 #include "server/serve/secure.h"
@@ -18,6 +19,10 @@
 #define JOIN_PATIENCE_MS 20000 /* for the members that know a new one */
 #define JOIN_RETRY_MS    500
 #define TO_BEGIN_AGAIN   "if you wiped all members to begin again, set initial-cluster-state to new"
+#define TO_FOUND         "to found a new cluster instead, start the first member without --join"
+#define JOIN_REMIND_MS   60000 /* between two lines of the log that say the same */
+
+_Static_assert(OPTIONS_URLS <= LIMIT_MEMBERS, "all of --join can be asked");
 
 /* What the log says. */
 struct found {
@@ -86,10 +91,29 @@ void bootstrap_alone(const struct options *o, struct buf *out)
                    o->advertise_peer.text[i].ptr);
 }
 
-static int take_flags(struct bootstrap *b, const struct options *o, const struct founder **self,
-                      struct err *e)
+static bool is_new(const struct options *o)
+{
+    return strcmp(o->initial_cluster_state, "new") == 0;
+}
+
+/* Whatever the scheme, which changes when TLS is enabled. */
+static bool is_own_url(const struct options *o, struct span url)
+{
+    struct peer_url other = peer_url_split(url);
+    for (unsigned i = 0; i < o->advertise_peer.n; i++) {
+        struct peer_url own = peer_url_split(o->advertise_peer.text[i]);
+        if (span_eq(own.host, other.host) && span_eq(own.port, other.port))
+            return true;
+    }
+    return false;
+}
+
+/* Only a founder must be in the list. But if a member that joins has no peer URL in its settings,
+ * the list shows best what is missing. */
+static int take_initial_cluster(struct bootstrap *b, const struct options *o, struct err *e)
 {
     struct buf alone = {0};
+    const struct founder *self = NULL;
     const char *text = o->initial_cluster;
     if (text[0] == '\0') {
         bootstrap_alone(o, &alone);
@@ -97,31 +121,47 @@ static int take_flags(struct bootstrap *b, const struct options *o, const struct
     }
     int rv = initial_cluster_parse(&b->initial, text, span_of(o->initial_cluster_token),
                                    "initial-cluster", e);
-    if (rv == 0)
+    if (rv == 0 && (is_new(o) || !OPTIONS_GIVEN(o, initial_advertise_peer_urls)))
         rv = initial_cluster_self(&b->initial, text, span_of(o->name), o->advertise_peer.text,
-                                  o->advertise_peer.n, self, e);
+                                  o->advertise_peer.n, &self, e);
     buf_fini(&alone);
-    return rv == 0 ? 0 : OPTIONS_BLAME(o, initial_cluster, e);
+    if (rv != 0)
+        return OPTIONS_BLAME(o, initial_cluster, e);
+    if (self != NULL)
+        b->self = *self;
+    for (const struct founder *f = b->initial.founders; f < b->initial.founders + b->initial.n; f++)
+        if (!is_own_url(o, f->peer_urls[0]))
+            b->others[b->n_others++] = *f;
+    return 0;
+}
+
+/* Fills in b->self and b->others. */
+static int take_flags(struct bootstrap *b, const struct options *o, struct err *e)
+{
+    const struct url_list *join = &o->join_peers;
+    b->self = (struct founder){.name = span_of(o->name),
+                               .n_peer_urls = o->advertise_peer.n,
+                               .peer_urls = o->advertise_peer.text};
+    for (const struct span *url = join->text; url < join->text + join->n; url++)
+        if (!is_own_url(o, *url))
+            b->others[b->n_others++] = (struct founder){.n_peer_urls = 1, .peer_urls = url};
+    return join->n > 0 ? 0 : take_initial_cluster(b, o, e);
 }
 
 bool bootstrap_would_found_alone(const struct bootstrap *b, const struct options *o)
 {
-    return b->initial.n == 1 && strcmp(o->initial_cluster_state, "new") == 0 &&
-           o->discovery[0] == '\0' && o->discovery_srv[0] == '\0';
+    return b->initial.n == 1 && is_new(o) && o->discovery[0] == '\0' && o->discovery_srv[0] == '\0';
 }
 
 /* ---- the others ---- */
 
-static unsigned ask_others(const struct bootstrap *b, const struct founder *self,
-                           struct join_answer *answers)
+static unsigned ask_others(const struct bootstrap *b, struct join_answer *answers)
 {
-    const struct founder *others[LIMIT_MEMBERS];
-    unsigned n = 0;
-    for (unsigned i = 0; i < b->initial.n; i++)
-        if (&b->initial.founders[i] != self)
-            others[n++] = &b->initial.founders[i];
-    join_ask(others, n, &b->trust, answers);
-    return n;
+    const struct founder *others[LIMIT_MEMBERS] = {NULL};
+    for (unsigned i = 0; i < b->n_others; i++)
+        others[i] = &b->others[i];
+    join_ask(others, b->n_others, &b->trust, answers);
+    return b->n_others;
 }
 
 static struct join_answer *answers_new(void)
@@ -136,10 +176,11 @@ static void answers_free(struct join_answer *answers)
     mem_free(answers);
 }
 
-static int found(struct bootstrap *b, const struct founder *self, struct err *e)
+static int found(struct bootstrap *b, struct err *e)
 {
+    const struct founder *self = &b->self;
     struct join_answer *answers = answers_new();
-    unsigned n = ask_others(b, self, answers);
+    unsigned n = ask_others(b, answers);
     int rv = 0;
     for (unsigned i = 0; rv == 0 && i < n; i++)
         if (answers[i].rv == 0)
@@ -153,60 +194,100 @@ static int found(struct bootstrap *b, const struct founder *self, struct err *e)
     return rv;
 }
 
-/* Until somebody has answered. */
-static int ask_until(struct bootstrap *b, const struct founder *self, struct join_answer *answers,
-                     struct err *e)
+/* Asks once, and fills in b->remote and the member's id. ERR_NET: nobody has answered. */
+static int ask_to_join(struct bootstrap *b, uint64_t log_of, struct err *e)
 {
-    uint64_t end_ns = clock_mono_ns(&clock_system) + JOIN_PATIENCE_MS * (uint64_t)NS_PER_MS;
-    bool said = false;
-    for (;;) {
-        unsigned n = ask_others(b, self, answers);
-        for (unsigned i = 0; i < n; i++)
-            if (answers[i].rv == 0)
-                return (int)n;
-        if (n == 0)
-            return err_set(e, ERR_USAGE,
-                           "--initial-cluster-state=existing: --initial-cluster names no other "
-                           "member to ask; on one of them: copse member add NAME URL, and start "
-                           "with what that prints; if you move from etcd, run copse restore "
-                           "--as-member first; " TO_BEGIN_AGAIN);
-        if (clock_mono_ns(&clock_system) >= end_ns)
-            return err_set(e, ERR_NET,
-                           "cannot fetch cluster info from peer urls: %s; start those members "
-                           "first, or correct --initial-cluster; " TO_BEGIN_AGAIN,
-                           answers[0].err.text);
-        if (!said)
-            log_warn("bootstrap.waiting", LOG_S("reason", "no member of the cluster answers"),
-                     LOG_S("error", answers[0].err.text),
-                     LOG_S("do", "start the other members, or check the network; " TO_BEGIN_AGAIN));
-        said = true;
-        clock_sleep_ms(JOIN_RETRY_MS);
-    }
-}
-
-/* Fills in b->remote and the member's id. */
-static int be_let_in(struct bootstrap *b, const struct founder *self, uint64_t log_of,
-                     struct join_answer *answers, struct err *e)
-{
+    struct join_answer *answers = answers_new();
     struct remote_answer said[LIMIT_MEMBERS];
     struct remote_members *whose[LIMIT_MEMBERS];
-    unsigned n_said = 0;
-    int n = ask_until(b, self, answers, e);
-    if (n < 0)
-        return n;
-    for (int i = 0; i < n; i++) {
+    unsigned n = ask_others(b, answers), n_said = 0;
+    for (unsigned i = 0; i < n; i++) {
         if (answers[i].rv != 0)
             continue;
         whose[n_said] = &answers[i].remote;
         said[n_said++] = (struct remote_answer){&answers[i].remote, answers[i].from};
     }
-    int place =
-        remote_members_first_to_join(said, n_said, &b->initial, self, log_of, &b->member_id, e);
-    if (place < 0)
-        return place;
-    b->remote = *whose[place];
-    *whose[place] = (struct remote_members){.n = 0};
-    return 0;
+    int place = n_said > 0
+                    ? remote_members_first_to_join(said, n_said, &b->self, log_of, &b->member_id, e)
+                    : err_set(e, ERR_NET, "%s", answers[0].err.text);
+    if (n_said > 0 && place >= 0) {
+        b->remote = *whose[place];
+        *whose[place] = (struct remote_members){.n = 0};
+    }
+    answers_free(answers);
+    return place < 0 ? place : 0;
+}
+
+/* For the state existing: waits a while for an answer, and takes the first as final. */
+static int be_let_in(struct bootstrap *b, uint64_t log_of, struct err *e)
+{
+    uint64_t end_ns = clock_mono_ns(&clock_system) + JOIN_PATIENCE_MS * (uint64_t)NS_PER_MS;
+    if (b->n_others == 0)
+        return err_set(e, ERR_USAGE,
+                       "--initial-cluster-state=existing: --initial-cluster names no other "
+                       "member to ask; on one of them: copse member add NAME URL, and start "
+                       "with what that prints; if you move from etcd, run copse restore "
+                       "--as-member first; " TO_BEGIN_AGAIN);
+    for (bool said = false;; said = true) {
+        int rv = ask_to_join(b, log_of, e);
+        if (rv != ERR_NET)
+            return rv;
+        if (clock_mono_ns(&clock_system) >= end_ns) {
+            err_add(e,
+                    "; start those members first, or correct --initial-cluster; " TO_BEGIN_AGAIN);
+            return err_wrap(e, "cannot fetch cluster info from peer urls");
+        }
+        if (!said)
+            log_warn("bootstrap.waiting", LOG_S("reason", "no member of the cluster answers"),
+                     LOG_S("error", e->text),
+                     LOG_S("do", "start the other members, or check the network; " TO_BEGIN_AGAIN));
+        clock_sleep_ms(JOIN_RETRY_MS);
+    }
+}
+
+/* The service manager would end a start that takes long. */
+static void tell_of_waiting(const struct bootstrap *b, const struct systemd *systemd,
+                            const struct err *why)
+{
+    const struct founder *self = &b->self;
+    if (why->code == ERR_NOT_FOUND) {
+        log_warn("bootstrap.waiting", LOG_S("reason", why->text),
+                 LOG_S("do", "run that command; " TO_FOUND));
+    } else {
+        char *remedy = mem_printf("start the members of --join, or check the network, and run "
+                                  "copse member add %.*s %.*s unless you have; " TO_FOUND,
+                                  (int)self->name.len, self->name.ptr, (int)self->peer_urls[0].len,
+                                  self->peer_urls[0].ptr);
+        log_warn("bootstrap.waiting", LOG_S("reason", "no member of the cluster answers"),
+                 LOG_S("error", why->text), LOG_S("do", remedy));
+        mem_free(remedy);
+    }
+    systemd_tell(systemd, "EXTEND_TIMEOUT_USEC=%d000\nSTATUS=waiting to join: %.300s",
+                 2 * JOIN_REMIND_MS, why->text);
+}
+
+/* For --join: waits without a limit until this member has been added, or is refused. */
+static int wait_until_added(struct bootstrap *b, const struct systemd *systemd, uint64_t log_of,
+                            struct err *e)
+{
+    uint64_t remind_ns = 0;
+    int told = 0;
+    if (b->n_others == 0)
+        return err_set(e, ERR_USAGE,
+                       "this member has no data, and --join names no other member to ask: add the "
+                       "others to it; " TO_FOUND);
+    for (;;) {
+        int rv = ask_to_join(b, log_of, e);
+        if (rv != ERR_NET && rv != ERR_NOT_FOUND)
+            return rv;
+        uint64_t now_ns = clock_mono_ns(&clock_system);
+        if (rv != told || now_ns >= remind_ns) {
+            tell_of_waiting(b, systemd, e);
+            told = rv;
+            remind_ns = now_ns + JOIN_REMIND_MS * (uint64_t)NS_PER_MS;
+        }
+        clock_sleep_ms(JOIN_RETRY_MS);
+    }
 }
 
 static void join_those_of_roster(struct bootstrap *b)
@@ -221,32 +302,35 @@ static void join_those_of_roster(struct bootstrap *b)
     b->n_founders = b->remote.n;
 }
 
-/* LOG_OF: whose the log is that has no entry yet; 0: there is none. */
-static int join(struct bootstrap *b, const struct founder *self, uint64_t log_of, struct err *e)
+/* Names where the list of members comes from, because a variable that was left from an earlier
+ * repair wins over the settings file. */
+static int blame_list(const struct options *o, struct err *e)
 {
-    struct join_answer *answers = answers_new();
-    int rv = be_let_in(b, self, log_of, answers, e);
-    answers_free(answers);
-    if (rv != 0)
-        return rv;
+    return o->join_peers.n > 0 ? OPTIONS_BLAME(o, join, e) : OPTIONS_BLAME(o, initial_cluster, e);
+}
+
+/* For a member whose log has no entry. LOG_OF: whose that log is; 0: there is none. */
+static int found_or_join(struct bootstrap *b, const struct options *o,
+                         const struct systemd *systemd, uint64_t log_of, struct err *e)
+{
+    int rv;
+    if (o->join_peers.n > 0) {
+        options_log_join(o);
+        rv = wait_until_added(b, systemd, log_of, e);
+    } else {
+        rv = is_new(o) ? found(b, e) : be_let_in(b, log_of, e);
+    }
+    if (rv != 0) {
+        blame_list(o, e);
+        return o->join_peers.n > 0 ? rv : OPTIONS_BLAME(o, initial_cluster_state, e);
+    }
+    if (is_new(o))
+        return 0;
     b->cluster_id = b->remote.cluster_id;
     join_those_of_roster(b);
     log_info("bootstrap.joining", LOG_X("member", b->member_id), LOG_X("cluster", b->cluster_id),
              LOG_U("members", b->n_founders));
     return 0;
-}
-
-/* For a member whose log has no entry. An error names where --initial-cluster comes from, because a
- * variable that was left from an earlier repair wins over the settings file. */
-static int found_or_join(struct bootstrap *b, const struct options *o, const struct founder *self,
-                         uint64_t log_of, struct err *e)
-{
-    int rv = strcmp(o->initial_cluster_state, "new") == 0 ? found(b, self, e)
-                                                          : join(b, self, log_of, e);
-    if (rv == 0)
-        return 0;
-    OPTIONS_BLAME(o, initial_cluster, e);
-    return OPTIONS_BLAME(o, initial_cluster_state, e);
 }
 
 static bool lists(const struct remote_members *r, uint64_t id)
@@ -261,23 +345,26 @@ static bool lists(const struct remote_members *r, uint64_t id)
  * who was killed while it joined may have a log in which all have gone since: what the others say
  * counts until it has come to its own place. */
 static int ask_neighbours(struct bootstrap *b, const struct found *f, const struct options *o,
-                          const struct founder *self, struct err *e)
+                          struct err *e)
 {
-    if (b->initial.n == 1 || b->initial.cluster_id == f->cluster_id)
+    if (b->n_others == 0 || b->initial.cluster_id == f->cluster_id)
         return 0;
     struct join_answer *answers = answers_new();
-    unsigned n = ask_others(b, self, answers);
+    unsigned n = ask_others(b, answers);
     int rv = 0;
     for (unsigned i = 0; rv == 0 && i < n; i++) {
         if (answers[i].rv != 0)
             continue;
         if (answers[i].remote.cluster_id != f->cluster_id) {
-            rv = err_set(e, ERR_FOREIGN,
-                         "%s holds member %" PRIx64 " of cluster %" PRIx64 ", and %.*s belongs to "
-                         "cluster %" PRIx64 ": give another --data-dir, or the --initial-cluster "
-                         "of that member",
-                         o->data_dir, f->member_id, f->cluster_id, (int)answers[i].from.len,
-                         answers[i].from.ptr, answers[i].remote.cluster_id);
+            rv =
+                err_set(e, ERR_FOREIGN,
+                        "%s holds member %" PRIx64 " of cluster %" PRIx64 ", and %.*s belongs to "
+                        "cluster %" PRIx64 ": give another --data-dir, or the --%s of that member. "
+                        "To join that cluster instead, move the subdirectory member away, and "
+                        "run copse member add there",
+                        o->data_dir, f->member_id, f->cluster_id, (int)answers[i].from.len,
+                        answers[i].from.ptr, answers[i].remote.cluster_id,
+                        o->join_peers.n > 0 ? "join" : "initial-cluster");
         } else if (b->remote.n == 0 && lists(&answers[i].remote, f->member_id)) {
             b->remote = answers[i].remote;
             answers[i].remote = (struct remote_members){.n = 0};
@@ -286,26 +373,26 @@ static int ask_neighbours(struct bootstrap *b, const struct found *f, const stru
     answers_free(answers);
     if (rv == 0 && b->remote.n > 0)
         join_those_of_roster(b);
-    return rv == 0 ? 0 : OPTIONS_BLAME(o, initial_cluster, e);
+    return rv == 0 ? 0 : blame_list(o, e);
 }
 
 /* The directory wins over the flags, which may be out of date by now; they count when nothing has
  * come into the log yet. */
-static int go_on(struct bootstrap *b, const struct found *f, const struct options *o, struct err *e)
+static int go_on(struct bootstrap *b, const struct found *f, const struct options *o,
+                 const struct systemd *systemd, struct err *e)
 {
-    const struct founder *self;
     struct err ignored;
     b->cluster_id = f->cluster_id;
     b->member_id = f->member_id;
     if (o->force_new_cluster && f->filled)
         return 0;
-    if (take_flags(b, o, &self, &ignored) != 0)
+    if (take_flags(b, o, &ignored) != 0)
         return f->filled
                    ? 0
                    : err_set(e, ERR_USAGE, "%s: nothing is in %s yet", ignored.text, o->data_dir);
     if (f->filled)
-        return ask_neighbours(b, f, o, self, e);
-    int rv = found_or_join(b, o, self, f->member_id, e);
+        return ask_neighbours(b, f, o, e);
+    int rv = found_or_join(b, o, systemd, f->member_id, e);
     if (rv == 0 && (b->cluster_id != f->cluster_id || b->member_id != f->member_id))
         rv = err_set(e, ERR_FOREIGN,
                      "%s was made for member %" PRIx64 " of cluster %" PRIx64 ", and nothing is in "
@@ -340,7 +427,6 @@ static int check_advertised(const struct options *o, const struct found *f, stru
 int bootstrap_check(const struct options *o, struct err *e)
 {
     struct bootstrap b = {.joins = false};
-    const struct founder *self;
     struct found f;
     if (look_into_log(o->data_dir, &f, e) != 0)
         return options_blame_data_dir(o, e);
@@ -350,14 +436,14 @@ int bootstrap_check(const struct options *o, struct err *e)
     if (rv == 0 && !f.filled)
         rv = discover_check(o, e);
     if (rv == 0 && !f.filled && strcmp(o->proxy, "off") == 0)
-        rv = take_flags(&b, o, &self, e);
+        rv = take_flags(&b, o, e);
     bootstrap_end(&b);
     return rv;
 }
 
-int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e)
+int bootstrap_begin(struct bootstrap *b, const struct options *o, const struct systemd *systemd,
+                    struct err *e)
 {
-    const struct founder *self;
     struct found f;
     *b = (struct bootstrap){.trust = secure_trust(o)};
     int rv = look_into_log(o->data_dir, &f, e);
@@ -366,14 +452,14 @@ int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e)
     if (rv != 0)
         return rv;
     if (f.known)
-        return go_on(b, &f, o, e);
+        return go_on(b, &f, o, systemd, e);
     etcd_dir_warn_beside(o->data_dir, o->name);
     rv = check_force(o, &f, e);
     if (rv == 0)
-        rv = take_flags(b, o, &self, e);
+        rv = take_flags(b, o, e);
     if (rv == 0) /* whoever has removed the log may have left this file */
         rv = founding_id_remove(o->data_dir, e);
-    return rv == 0 ? found_or_join(b, o, self, 0, e) : rv;
+    return rv == 0 ? found_or_join(b, o, systemd, 0, e) : rv;
 }
 
 void bootstrap_end(struct bootstrap *b)

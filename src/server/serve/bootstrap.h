@@ -3,6 +3,7 @@
  * written. */
 #pragma once
 
+#include "base/systemd.h"
 #include "cluster/membership/initial_cluster.h"
 #include "cluster/membership/remote_members.h"
 #include "net/call/trust.h"
@@ -15,15 +16,20 @@ struct bootstrap {
     struct peer_trust trust; /* into the options */
     unsigned n_founders;
     const struct founder *founders;
+    /* This member and those that it asks, by its settings. They point into the options too. */
+    struct founder self, others[LIMIT_MEMBERS];
+    unsigned n_others;
     /* Owned. */
     struct initial_cluster initial;
     struct remote_members remote;
     struct founder members[LIMIT_MEMBERS]; /* of the remote */
 };
 
-/* May ask other members, for some seconds. ERR_USAGE, ERR_FOREIGN, ERR_NET and what is wrong with
- * the log. B is to be freed on failure too. */
-int bootstrap_begin(struct bootstrap *b, const struct options *o, struct err *e) CP_MUST_CHECK;
+/* May ask other members: for some seconds, or with --join until this member has been added.
+ * ERR_USAGE, ERR_FOREIGN, ERR_NOT_FOUND, ERR_NET and what is wrong with the log. B is to be freed on
+ * failure too. */
+int bootstrap_begin(struct bootstrap *b, const struct options *o, const struct systemd *systemd,
+                    struct err *e) CP_MUST_CHECK;
 /* The part of it that asks nobody: the data directory, and the flags where they count. */
 int bootstrap_check(const struct options *o, struct err *e) CP_MUST_CHECK;
 /* Does the log say who this is? Then neither flags nor discovery do. */

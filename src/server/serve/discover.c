@@ -131,7 +131,7 @@ static bool is_asked_for(const struct options *o)
 
 static int check_proxied(const struct options *o, struct err *e)
 {
-    return is_asked_for(o) || o->initial_cluster[0] != '\0'
+    return is_asked_for(o) || o->initial_cluster[0] != '\0' || o->join_peers.n > 0
                ? 0
                : err_set(e, ERR_USAGE,
                          "--proxy needs the members of the cluster: give --initial-cluster, "
@@ -188,6 +188,11 @@ static int find_proxied(const struct options *o, const struct discovery_calls *c
     struct buf members = {0}, no_urls = {0};
     const char *flag = "initial-cluster";
     int rv = 0;
+    if (o->join_peers.n > 0) {
+        options_log_join(o);
+        buf_span(proxied, span_of(o->join));
+        return 0;
+    }
     if (o->discovery[0] != '\0') {
         struct discovery d = discovery_of(o, calls);
         enum discovery_outcome outcome;
@@ -250,5 +255,7 @@ int discover_members(struct options *o, struct systemd *systemd, const struct ac
         return 0;
     if (wants_proxy)
         return find_proxied(o, &calls, proxied, e);
+    if (o->join_peers.n > 0) /* a mistake must show before the host waits to be added */
+        return could_start(o, given, e);
     return is_asked_for(o) ? find_members(o, &calls, given, proxied, e) : 0;
 }

@@ -18,6 +18,7 @@ enum use { FOR_CLIENTS, FOR_PEERS, FOR_METRICS };
 struct planned {
     enum use use;
     bool tls, given;
+    bool is_optional; /* the server starts without it */
     struct listen_at at;
     struct span url;
     unsigned n;
@@ -82,6 +83,7 @@ static int plan_urls(struct plan *p, enum use use, const char *flag, const struc
         to->at =
             (struct listen_at){urls->host[i], urls->port[i], flag, p->options->socket_reuse_port};
         to->url = urls->text[i];
+        to->is_optional = use == FOR_CLIENTS && i == 1 && p->options->adds_loopback;
         int n = listen_resolve(&to->at, to->addresses, LISTEN_ADDRESSES, e);
         if (n < 0)
             return blame(p, to, e);
@@ -230,6 +232,11 @@ static int open_planned(const struct plan *p, const struct planned *u, bool both
     if (u->given || left == 0)
         return 0;
     int n = listen_open_at(&u->at, addresses, left, fds, e);
+    if (n < 0 && u->is_optional) {
+        log_info("listen.no_loopback", LOG_SPAN("url", u->url), LOG_S("reason", err_text(n)),
+                 LOG_S("effect", "clients on this host need --endpoints"));
+        return 0;
+    }
     if (n == -EADDRINUSE && u->use == FOR_PEERS && !p->peers_wanted) {
         warn_of_peers(e->text);
         return 0;
@@ -267,7 +274,7 @@ static int make_plan(struct plan *p, struct listeners *l, const struct options *
      * one on the same machine, with client URLs of its own, starts as well. */
     p->peers_wanted = OPTIONS_GIVEN(o, listen_peer_urls) ||
                       OPTIONS_GIVEN(o, initial_advertise_peer_urls) ||
-                      OPTIONS_GIVEN(o, initial_cluster);
+                      OPTIONS_GIVEN(o, initial_cluster) || o->join_peers.n > 0;
     if (!take_given(p, l, o, given))
         rv = plan_urls(p, FOR_CLIENTS, "listen-client-urls", &o->listen_client, e);
     if (rv == 0)

@@ -61,7 +61,8 @@ size_t options_row(size_t offset)
 
 bool options_given(const struct options *o, size_t offset)
 {
-    return o->from[options_row(offset)] != FROM_DEFAULT;
+    size_t row = options_row(offset);
+    return o->from[row] != FROM_DEFAULT || o->from_address[row];
 }
 
 void options_replace(char **setting, const char *value)
@@ -134,6 +135,9 @@ static bool has_variable(const struct option_def *d, enum option_source prefix)
         return d->at == offsetof(struct options, config_file);
     if (has_field(d) && d->at == offsetof(struct options, discovery_srv))
         return prefix == FROM_ETCD_ENV; /* COPSE_DISCOVERY_SRV is the client's */
+    if (has_field(d) && d->at == offsetof(struct options, address))
+        return prefix !=
+               FROM_ETCD_ENV; /* clients' scripts use ETCD_ADDRESS; it must open no port */
     return prefix == FROM_ETCD_ENV || has_field(d);
 }
 
@@ -249,6 +253,7 @@ void options_fini(struct options *o)
             mem_free(*(char **)((char *)o + options_table[i].at));
     }
     mem_free(o->unused_dir);
+    mem_free(o->plain_peer_url);
     options_check_fini(o);
     *o = (struct options){.name = NULL};
 }

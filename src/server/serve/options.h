@@ -30,6 +30,7 @@ struct options_tls {
 struct options {
     /* as given; owned strings */
     char *name, *data_dir, *wal_dir;
+    char *address, *join;
     char *listen_client_urls, *listen_client_http_urls, *advertise_client_urls;
     char *listen_peer_urls, *initial_advertise_peer_urls;
     char *listen_metrics_urls, *url_file;
@@ -55,6 +56,10 @@ struct options {
     char *given[OPTIONS_MAX];        /* owned: the text that has won, or NULL for a default */
     unsigned char beaten[OPTIONS_MAX]; /* one bit for each source that has lost with another text */
     /* derived */
+    bool from_address[OPTIONS_MAX];  /* by row: --address has set this URL */
+    bool adds_loopback;              /* the second client URL is 127.0.0.1, which may be taken */
+    char *plain_peer_url; /* owned, or NULL: the http form of an https peer URL from --address */
+    struct url_list join_peers; /* of --join, which holds only URLs after options_check */
     char *unused_dir; /* owned, or NULL: the user's data directory, if the package's is kept */
     unsigned char unused_dir_from; /* enum option_source */
     struct url_list listen_client, advertise_client, listen_peer, advertise_peer, listen_metrics;
@@ -92,5 +97,7 @@ void options_warn_of_sources(const struct options *o);
 void options_warn(const struct options *o);
 /* The same for TLS. A proxy calls members with its certificates, so they always have an effect. */
 void options_warn_tls(const struct options *o, bool is_proxy);
+/* Logs each setting that --join wins over. */
+void options_log_join(const struct options *o);
 /* Of the library that reads the file. */
 const char *options_yaml_version(void);

@@ -234,7 +234,9 @@ static int take_old_log_outputs(struct options *o, struct err *e)
 
 int options_check(struct options *o, struct err *e)
 {
-    int rv = check_words(o, e);
+    int rv = options_take_addresses(o, e);
+    if (rv == 0)
+        rv = check_words(o, e);
     if (rv == 0)
         rv = check_discovery(o, e);
     if (rv == 0)
@@ -257,6 +259,10 @@ int options_check(struct options *o, struct err *e)
         rv = take_urls(o, AT(initial_advertise_peer_urls), &o->advertise_peer, e);
     if (rv == 0)
         rv = take_urls(o, AT(listen_metrics_urls), &o->listen_metrics, e);
+    if (rv == 0)
+        rv = take_urls(o, AT(join), &o->join_peers, e);
+    if (rv == 0)
+        rv = check_advertised(o, AT(join), &o->join_peers, e);
     return rv == 0 ? options_check_tls(o, e) : rv;
 }
 
@@ -289,4 +295,5 @@ void options_check_fini(struct options *o)
     list_fini(&o->listen_peer);
     list_fini(&o->advertise_peer);
     list_fini(&o->listen_metrics);
+    list_fini(&o->join_peers);
 }

@@ -64,6 +64,8 @@ int options_set(struct options *o, const struct option_def *d, const char *value
 /* Frees the string of SETTING, and gives it a copy of VALUE. */
 void options_replace(char **setting, const char *value);
 int options_read_file(struct options *o, const char *path, struct err *e) CP_MUST_CHECK;
+/* Turns --address and --join into URLs. Call it before the other checks. */
+int options_take_addresses(struct options *o, struct err *e) CP_MUST_CHECK;
 /* Takes old names for new ones, too. */
 int options_check_tls(struct options *o, struct err *e) CP_MUST_CHECK;
 void options_check_fini(struct options *o);

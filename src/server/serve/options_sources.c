@@ -33,10 +33,11 @@ int options_blame(const struct options *o, size_t offset, struct err *e)
 {
     size_t row = options_row(offset);
     char room[OPTIONS_VARIABLE_BYTES], text[ERR_TEXT_BYTES];
-    if (o->from[row] == FROM_DEFAULT || o->from[row] == FROM_FLAG)
+    size_t origin = o->from_address[row] ? options_row(AT(address)) : row;
+    if (origin == row && (o->from[row] == FROM_DEFAULT || o->from[row] == FROM_FLAG))
         return e->code;
     snprintf(text, sizeof(text), " (--%s comes from %s)", options_table[row].flag,
-             source_name(o, row, o->from[row], room));
+             source_name(o, origin, o->from[origin], room));
     err_add(e, text);
     return e->code;
 }

@@ -23,6 +23,8 @@ const struct option_def options_table[] = {
     {GROUP_MEMBER, "wal-dir", OPTION_STRING, AT(wal_dir), "", "DIR",
      "directory for the write-ahead log, to keep it on another disk (default DATA-DIR/member/wal)",
      NULL},
+    {GROUP_MEMBER, "address", OPTION_STRING, AT(address), "", "HOST[:PORT[:PEER-PORT]]",
+     "where clients and members reach this member; sets the defaults of its four URLs", NULL},
     {GROUP_MEMBER, "listen-client-urls", OPTION_STRING, AT(listen_client_urls),
      "http://127.0.0.1:2379", "URLS", "comma-separated URLs to listen on for clients", NULL},
     {GROUP_MEMBER, "listen-client-http-urls", OPTION_STRING, AT(listen_client_http_urls), "",
@@ -45,6 +47,8 @@ const struct option_def options_table[] = {
     {GROUP_MEMBER, "enable-v2", OPTION_BOOL, AT(enable_v2), "true", NULL,
      "the v2 API is always on; false is refused", NULL},
 
+    {GROUP_CLUSTER, "join", OPTION_STRING, AT(join), "", "HOST,...",
+     "join the cluster of these hosts or peer URLs after member add, and never found one", NULL},
     {GROUP_CLUSTER, "initial-advertise-peer-urls", OPTION_STRING, AT(initial_advertise_peer_urls),
      "http://localhost:2380", "URLS",
      "URLs that other members are told to use; the member's id is computed from them", NULL},

@@ -21,6 +21,7 @@
 #include "server/serve/metrics.h"
 #include "server/serve/options.h"
 #include "server/serve/options_show.h"
+#include "server/serve/peer_scheme.h"
 #include "server/serve/preflight.h"
 #include "server/serve/proxy_start.h"
 #include "server/serve/resources.h"
@@ -65,6 +66,7 @@ struct server {
     struct activated activated;
     struct listeners listeners;
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
+    struct span plain_peer_url;
     uint64_t turns;      /* of the engine, when the watchdog was last told */
     bool has_moved;      /* member.moved was logged */
     bool has_outgrown;   /* member.would_found was logged */
@@ -117,7 +119,7 @@ static void warn_of_outgrown_settings(struct server *s)
             LOG_S("reason",
                   "the cluster has other members, but this one was started with the settings of a "
                   "single server. If it lost its data, it would start a second, empty cluster"),
-            LOG_S("do", "set initial-cluster-state to existing in its settings"));
+            LOG_S("do", "set join to the other members, or set initial-cluster-state to existing in its settings"));
 }
 
 static void warn_of_new_address(struct server *s)
@@ -280,6 +282,20 @@ static int start_engine(struct server *s, struct err *e)
     return rv;
 }
 
+/* Peer TLS is enabled in rounds, so a member may have its certificate while the others still call
+ * it with http. Call this before peer_open. */
+static void follow_peer_scheme(struct server *s)
+{
+    const struct options *o = &s->options;
+    if (o->plain_peer_url == NULL || !peer_scheme_is_plain(s->engine, &s->bootstrap))
+        return;
+    memset(s->listeners.peers.tls, 0, sizeof(s->listeners.peers.tls));
+    s->plain_peer_url = span_of(o->plain_peer_url);
+    s->api.peer_urls = &s->plain_peer_url;
+    log_warn("peer.plain", LOG_S("reason", "the cluster lists this member with http, so its peer port does not use the certificate"),
+             LOG_S("do", "when all members have certificates, give it an https URL with copse member update, and restart it"));
+}
+
 static int start_proxy(struct server *s, const struct buf *peer_urls, struct err *e)
 {
     int rv = proxy_start_from(&s->proxy, &s->options, &s->activated, peer_urls, bodies_bytes(s),
@@ -314,7 +330,7 @@ static int server_start(struct server *s, struct err *e)
     if (is_proxy)
         return rv;
     if (rv == 0)
-        rv = bootstrap_begin(&s->bootstrap, o, e);
+        rv = bootstrap_begin(&s->bootstrap, o, &s->systemd, e);
     if (rv == 0 && datadir_open(&s->dir, o->data_dir, e) != 0)
         rv = options_blame_data_dir(o, e);
     if (rv != 0)
@@ -386,6 +402,7 @@ static int server_start(struct server *s, struct err *e)
                           .caught_up_index = API_NOT_CAUGHT_UP};
     if (OPTIONS_GIVEN(o, initial_advertise_peer_urls))
         s->api.n_peer_urls = o->advertise_peer.n;
+    follow_peer_scheme(s);
     s->catch_up.api = &s->api;
     s->catch_up.peer_port_is_open = listeners_peer_port_is_open(&s->listeners, o);
     rv = metrics_start(&s->metrics, o, &s->listeners.metrics, &s->api, e);

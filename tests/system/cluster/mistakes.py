@@ -138,6 +138,41 @@ def replaced_and_then_rolled_back(c, m):
     rolled_back(c, m)
 
 
+# ---- the wrong data, on hosts with --join ----
+
+def give_all_join(c):
+    """From their next start on. It also decides how a member is replaced."""
+    c.flags += ["--join", ",".join(m.peer for m in c.all)]
+
+
+@mistake
+def wiped_with_join_and_started_first(c, m):
+    give_all_join(c)
+    wiped_and_started_first(c, m)
+
+
+@mistake
+def two_wiped_with_join(c, m):
+    give_all_join(c)
+    two_wiped(c, m)
+
+
+@mistake
+def reinstalled_as_a_single_server_with_join(c, m):
+    give_all_join(c)
+    reinstalled_as_a_single_server(c, m)
+
+
+@mistake
+def served_alone_before_it_got_join(c, m):
+    reinstalled_as_a_single_server(c, m)
+    c.up(m)
+    c.down(m)
+    for other in c.all[:2]:
+        c.up(other)
+    give_all_join(c)
+
+
 # ---- restores ----
 
 def restore_all(c):

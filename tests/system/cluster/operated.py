@@ -40,10 +40,11 @@ class OperatedCluster(Cluster):
     # ---- what an operator can do ----
 
     def up(self, m, *flags):
-        """Waits until the member answers, or has refused to start."""
+        """Waits until the member answers, or has refused to start, or waits for its cluster."""
         self.log_starts[m] = len(m.log())
+        awaited = "server.serving|bootstrap.waiting" if "--join" in self.flags else "server.serving"
         m.launch(self.initial(), *self.flags, *self.settings[m], *flags)
-        wait_for(lambda: not m.is_running() or "server.serving" in self.news(m), "%s does not start" % m.name)
+        wait_for(lambda: not m.is_running() or re.search(awaited, self.news(m)), "%s does not start" % m.name)
 
     def up_in_any_order(self):
         order = [m for m in self.chance.sample(self.all, 3) if m.process is None]

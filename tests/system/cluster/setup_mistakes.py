@@ -106,8 +106,7 @@ def test_a_variable_from_an_earlier_repair_is_named():
         m.ctl("member", "add", new.name, new.peer)
         pathlib.Path(m.dir, "copse.yaml").write_text("initial-cluster: default=%s,new=%s\n" % (m.peer, new.peer), encoding="ascii")
         words = [m.program, "serve", "--config-file", "copse.yaml", "--name", "new", "--initial-advertise-peer-urls", new.peer]
-        for stale, reason in (("default=%s,new=%s,old=http://127.0.0.1:%d" % (m.peer, new.peer, refusing_port()), "member count is unequal"),
-                              ("default=" + m.peer, "couldn't find local name")):
+        for stale, reason in ("new=" + new.peer, "names no other member"), ("old=ftp://127.0.0.1:1", "URL scheme must be"):
             done = subprocess.run(words, cwd=m.dir, env=environment(ETCD_INITIAL_CLUSTER=stale, ETCD_INITIAL_CLUSTER_STATE="existing"),
                                   capture_output=True, text=True, timeout=PATIENCE_S, check=False)
             error = done.stderr.splitlines()[-1]

@@ -254,9 +254,9 @@ static const struct {
     {"too few named",
      true,
      7,
-     {M1, M2, M3, "98 m4 http://a:4 http://c:4"},
-     "PeerURLs: no match found for existing member (98, m4, http://a:4)"},
-    {"too many named", true, 7, {M1, M2}, "member count is unequal: --initial-cluster names 3"},
+     {M1, "99 - http://127.0.0.1:23802 -", M3, "98 m4 http://a:4 http://c:4"},
+     NULL},
+    {"too many named", true, 7, {M1, "99 - http://127.0.0.1:23802 -"}, NULL},
 };
 
 TEST(verdict, .times = CP_COUNT(verdicts))
@@ -272,12 +272,13 @@ TEST(verdict, .times = CP_COUNT(verdicts))
     buf_char(&b, ']');
     ck_assert_int_eq(remote_members_parse(&r, buf_as_span(&b), verdicts[_i].cluster_id, &e), 0);
     int rv = verdicts[_i].join
-                 ? remote_members_may_join(&r, SPAN("http://a:1"), &f, &f.founders[1], 0, &id, &e)
+                 ? remote_members_may_join(&r, SPAN("http://a:1"), &f.founders[1], 0, &id, &e)
                  : remote_members_may_found(&r, SPAN("http://a:1"), &f, &f.founders[1], &e);
+    int refusal = strcmp(verdicts[_i].what, "not added") == 0 ? ERR_NOT_FOUND : ERR_FOREIGN;
     if (verdicts[_i].error == NULL)
         ck_assert_msg(rv == 0, "%s: %s", verdicts[_i].what, e.text);
     else
-        ck_assert_msg(rv == ERR_FOREIGN && strstr(e.text, verdicts[_i].error) != NULL, "%s: %s",
+        ck_assert_msg(rv == refusal && strstr(e.text, verdicts[_i].error) != NULL, "%s: %s",
                       verdicts[_i].what, e.text);
     if (verdicts[_i].join && rv == 0)
         ck_assert_uint_eq(id, 0x99);
@@ -311,14 +312,14 @@ TEST(one_who_knows_is_enough)
         {&late, SPAN("http://a:1")}, {&knows, SPAN("http://b:1")}, {&late, SPAN("http://c:1")}};
     struct err e = {0};
     uint64_t id = 0;
-    ck_assert_int_eq(remote_members_first_to_join(said, 3, &f, &f.founders[1], 0, &id, &e), 1);
+    ck_assert_int_eq(remote_members_first_to_join(said, 3, &f.founders[1], 0, &id, &e), 1);
     ck_assert_uint_eq(id, 0x99);
-    ck_assert_int_eq(remote_members_first_to_join(said, 1, &f, &f.founders[1], 0, &id, &e),
-                     ERR_FOREIGN);
+    ck_assert_int_eq(remote_members_first_to_join(said, 1, &f.founders[1], 0, &id, &e),
+                     ERR_NOT_FOUND);
     ck_assert(strstr(e.text, "m2 has not been added to cluster 7 (says http://a:1)") != NULL);
     said[1].remote = &late;
-    ck_assert_int_eq(remote_members_first_to_join(said, 3, &f, &f.founders[1], 0, &id, &e),
-                     ERR_FOREIGN);
+    ck_assert_int_eq(remote_members_first_to_join(said, 3, &f.founders[1], 0, &id, &e),
+                     ERR_NOT_FOUND);
     ck_assert(strstr(e.text, "says http://a:1") != NULL);
     remote_members_fini(&late);
     remote_members_fini(&knows);
@@ -335,10 +336,10 @@ TEST(joins_again_with_its_log)
     struct err e = {0};
     uint64_t id = 0;
     ck_assert_int_eq(
-        remote_members_may_join(&r, SPAN("http://a:1"), &f, &f.founders[1], 0x99, &id, &e), 0);
+        remote_members_may_join(&r, SPAN("http://a:1"), &f.founders[1], 0x99, &id, &e), 0);
     ck_assert_uint_eq(id, 0x99);
     ck_assert_int_eq(
-        remote_members_may_join(&r, SPAN("http://a:1"), &f, &f.founders[1], 0x98, &id, &e),
+        remote_members_may_join(&r, SPAN("http://a:1"), &f.founders[1], 0x98, &id, &e),
         ERR_FOREIGN);
     remote_members_fini(&r);
     initial_cluster_fini(&f);

@@ -1,0 +1,143 @@
+/* Turns --address and --join into the URLs that the rest of the server works with. */
+#include "server/serve/options_priv.h"
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "base/proto/member_address.h"
+#include "base/proto/peer_url.h"
+
+#define ADDRESS_FORM "write HOST, or HOST:CLIENT-PORT[:PEER-PORT]"
+#define JOIN_FORM    "write each member as its --address, or as its peer URL"
+
+static bool has_certificate(const struct options_tls *t)
+{
+    return t->cert_file[0] != '\0' || t->auto_tls;
+}
+
+static char **setting_at(struct options *o, size_t offset)
+{
+    return (char **)((char *)o + offset);
+}
+
+static bool is_users(const struct options *o, size_t offset)
+{
+    return o->from[options_row(offset)] > FROM_PACKAGE;
+}
+
+/* Frees `urls`. */
+static void set_urls(struct options *o, size_t offset, struct buf *urls)
+{
+    options_replace(setting_at(o, offset), buf_cstr(urls));
+    o->from_address[options_row(offset)] = true;
+    buf_fini(urls);
+}
+
+/* A container does not have its host's address, so the image's default says where to listen. Only
+ * its scheme follows the certificate. */
+static void set_listen_url(struct options *o, size_t offset, const struct member_address *a,
+                           enum member_port port, bool tls)
+{
+    struct span present = span_of(*setting_at(o, offset));
+    struct buf urls = {0};
+
+    if (o->from[options_row(offset)] == FROM_DEFAULT) {
+        member_address_listen_url(&urls, a, port, tls);
+        if (port == CLIENT_PORT && !tls && a->address_bytes > 0 &&
+            strcmp(a->host, "127.0.0.1") != 0) {
+            buf_printf(&urls, ",http://127.0.0.1:%u", a->ports[port]);
+            o->adds_loopback = true;
+        }
+        set_urls(o, offset, &urls);
+    } else if (!is_users(o, offset) && tls && span_starts(present, SPAN("http:"))) {
+        buf_printf(&urls, "https%s", present.ptr + strlen("http"));
+        set_urls(o, offset, &urls);
+    }
+}
+
+/* It has the scheme of the listen URL, which the user may have set. */
+static void set_advertised_url(struct options *o, size_t offset, const struct member_address *a,
+                               enum member_port port, const char *listen_urls)
+{
+    struct buf url = {0};
+
+    if (is_users(o, offset))
+        return;
+    member_address_url(&url, a, port, strcasestr(listen_urls, "https://") != NULL);
+    set_urls(o, offset, &url);
+}
+
+static int take_address(struct options *o, struct err *e)
+{
+    struct member_address a = {0};
+    struct buf plain = {0};
+
+    if (member_address_read(&a, span_of(o->address), ADDRESS_FORM, e) != 0) {
+        err_wrap(e, "--address %.100s", o->address);
+        return OPTIONS_BLAME(o, address, e);
+    }
+    set_listen_url(o, AT(listen_client_urls), &a, CLIENT_PORT, has_certificate(&o->client_tls));
+    bool is_told_plain = is_users(o, AT(initial_advertise_peer_urls)) &&
+                         strcasestr(o->initial_advertise_peer_urls, "https://") == NULL;
+    set_listen_url(o, AT(listen_peer_urls), &a, PEER_PORT,
+                   has_certificate(&o->peer_tls) && !is_told_plain);
+    set_advertised_url(o, AT(advertise_client_urls), &a, CLIENT_PORT, o->listen_client_urls);
+    set_advertised_url(o, AT(initial_advertise_peer_urls), &a, PEER_PORT, o->listen_peer_urls);
+    if (has_certificate(&o->peer_tls) && !is_users(o, AT(listen_peer_urls)) &&
+        !is_users(o, AT(initial_advertise_peer_urls))) {
+        member_address_url(&plain, &a, PEER_PORT, false);
+        o->plain_peer_url = mem_strdup(buf_cstr(&plain));
+        buf_fini(&plain);
+    }
+    return 0;
+}
+
+static int add_peer_url(struct buf *urls, struct span member, bool tls, struct err *e)
+{
+    struct member_address a = {0};
+
+    buf_add(urls, ",", urls->len > 0);
+    if (memmem(member.ptr, member.len, "://", 3) != NULL) {
+        buf_span(urls, member);
+        return 0;
+    }
+    if (member_address_read(&a, member, JOIN_FORM, e) != 0)
+        return err_wrap(e, "--join %.*s", (int)member.len, member.ptr);
+    member_address_url(urls, &a, PEER_PORT, tls);
+    return 0;
+}
+
+/* The other ways to find a cluster are cleared, so that nothing can found one. */
+static int take_join(struct options *o, struct err *e)
+{
+    struct buf urls = {0};
+    int rv = 0;
+
+    for (struct span rest = span_of(o->join); rv == 0 && rest.len > 0;)
+        rv = add_peer_url(&urls, peer_url_trim(span_cut(&rest, ',')), has_certificate(&o->peer_tls),
+                          e);
+    options_replace(&o->join, buf_cstr(&urls));
+    options_replace(&o->initial_cluster_state, "existing");
+    options_replace(&o->initial_cluster, "");
+    options_replace(&o->discovery, "");
+    options_replace(&o->discovery_srv, "");
+    buf_fini(&urls);
+    return rv == 0 ? 0 : OPTIONS_BLAME(o, join, e);
+}
+
+int options_take_addresses(struct options *o, struct err *e)
+{
+    int rv = o->address[0] != '\0' ? take_address(o, e) : 0;
+
+    return rv == 0 && o->join[0] != '\0' ? take_join(o, e) : rv;
+}
+
+void options_log_join(const struct options *o)
+{
+    static const size_t beaten[] = {AT(initial_cluster), AT(initial_cluster_state),
+                                    AT(initial_cluster_token), AT(discovery), AT(discovery_srv)};
+
+    for (size_t i = 0; i < CP_COUNT(beaten); i++)
+        if (options_given(o, beaten[i]))
+            log_info("option.no_effect", LOG_S("flag", options_table[options_row(beaten[i])].flag),
+                     LOG_S("reason", "--join wins over it"));
+}

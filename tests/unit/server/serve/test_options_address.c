@@ -1,0 +1,59 @@
+/* The URLs that --address gives. */
+#include "base/mem.h"
+#include "server/serve/options.h"
+#include "test.h"
+
+#define CLIENT_TLS "--cert-file=c", "--key-file=k"
+#define PEER_TLS   "--peer-cert-file=c", "--peer-key-file=k"
+
+static const struct {
+    const char *words[6];
+    const char *listen_client, *client, *listen_peer, *peer;
+} addresses[] = {
+    {{"--address=10.0.0.2"},
+     "http://10.0.0.2:2379,http://127.0.0.1:2379",
+     "http://10.0.0.2:2379",
+     "http://10.0.0.2:2380",
+     "http://10.0.0.2:2380"},
+    {{"--address=db1:4001"},
+     "http://0.0.0.0:4001",
+     "http://db1:4001",
+     "http://0.0.0.0:4002",
+     "http://db1:4002"},
+    {{"--address=fd00::2", CLIENT_TLS},
+     "https://[fd00::2]:2379",
+     "https://[fd00::2]:2379",
+     "http://[fd00::2]:2380",
+     "http://[fd00::2]:2380"},
+    {{"--address=127.0.0.1:1:3", PEER_TLS},
+     "http://127.0.0.1:1",
+     "http://127.0.0.1:1",
+     "https://127.0.0.1:3",
+     "https://127.0.0.1:3"},
+    {{"--address=db1", CLIENT_TLS, "--listen-client-urls=http://a:1",
+      "--initial-advertise-peer-urls=http://b:2"},
+     "http://a:1",
+     "http://db1:2379",
+     "http://0.0.0.0:2380",
+     "http://b:2"},
+};
+
+TEST(address_gives_the_defaults_of_four_urls, .times = CP_COUNT(addresses))
+{
+    char *argv[CP_COUNT(addresses[0].words) + 1] = {NULL};
+    struct options o;
+    struct err e = {0};
+    int argc = 0;
+
+    argv[argc++] = mem_strdup("copse");
+    for (const char *const *word = addresses[_i].words; *word != NULL; word++)
+        argv[argc++] = mem_strdup(*word);
+    ck_assert_msg(options_read(&o, argc, argv, &e) == 0, "%s", e.text);
+    ck_assert_str_eq(o.listen_client_urls, addresses[_i].listen_client);
+    ck_assert_str_eq(o.advertise_client_urls, addresses[_i].client);
+    ck_assert_str_eq(o.listen_peer_urls, addresses[_i].listen_peer);
+    ck_assert_str_eq(o.initial_advertise_peer_urls, addresses[_i].peer);
+    options_fini(&o);
+    while (argc > 0)
+        mem_free(argv[--argc]);
+}
