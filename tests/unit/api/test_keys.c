@@ -161,6 +161,18 @@ TEST(a_starting_member_catches_up_and_then_waits_for_min_index)
            "{\"errorCode\":100,\"message\":\"Key not found\",\"cause\":\"/a\",\"index\":0}\n");
 }
 
+/* etcd's clients take the end of a watch for an error, so it must outlast a slow start. */
+TEST(a_starting_member_holds_a_watch_as_long_as_one_without_a_leader)
+{
+    struct api_result out;
+    engine.shared = engine.starting = true;
+    api.caught_up_index = API_NOT_CAUGHT_UP;
+    handle(V2_M_GET, "/v2/keys/a?wait=true", "", &out);
+    ck_assert(out.outcome == API_READ && out.read->outlasts_outage && out.read->has_timeout);
+    ck_assert_uint_eq(out.read->timeout_s, LIMIT_WATCH_LEADERLESS_S);
+    api_read_forget(&out.read);
+}
+
 TEST(lack_of_memory_is_507_on_every_route)
 {
     static const struct {

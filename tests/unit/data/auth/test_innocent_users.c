@@ -120,6 +120,19 @@ TEST(refused_requests_for_one_name_leave_the_address_its_tries)
     guard_free(g);
 }
 
+/* The second address logs in with a password that is proven already, so no check runs for it. */
+TEST(a_guesser_shuts_out_no_address_that_has_logged_in)
+{
+    struct guard *g = new_guard();
+
+    ck_assert(logs_in(g, 0, 0, HASH_OF_RIGHT));
+    ck_assert(logs_in(g, 0, 1, HASH_OF_RIGHT));
+    mistype(g, 0, 2, MANY);
+    ck_assert(logs_in(g, 0, 1, HASH_OF_RIGHT));
+    ck_assert(logs_in(g, 0, 0, HASH_OF_RIGHT));
+    guard_free(g);
+}
+
 TEST(typos_of_known_clients_do_not_count_against_others)
 {
     struct guard *g = new_guard();
