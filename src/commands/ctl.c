@@ -129,7 +129,11 @@ static int wrong_usage(const struct session *s, struct buf *why, const char *sep
     }
     buf_fini(help);
     fprintf(stderr, "%s\n", buf_cstr(why));
-    if (!session_is_etcdctl(s))
+    if (session_is_etcdctl(s))
+        return EXIT_ARGUMENTS;
+    if (s->group[0] == '\0' && s->command[0] == '\0')
+        fprintf(stderr, "`%s help options` lists the options.\n", s->program);
+    else
         session_point_to_help(s);
     return EXIT_ARGUMENTS;
 }
@@ -190,6 +194,8 @@ static int run_help(const struct session *s, const struct ctl_command *group, co
 
     if (topic == NULL)
         add_overview(s, group, session_is_etcdctl(s), &help);
+    else if (group == NULL && strcmp(topic, "options") == 0 && !session_is_etcdctl(s))
+        help_options(&help);
     else if (c == NULL)
         return no_topic(s, group, topic);
     else if (c->subs != NULL && !session_is_etcdctl(s))

@@ -122,8 +122,6 @@ static void add_etcdctl_overview(struct buf *out)
 static void add_copse_overview(struct buf *out)
 {
     const struct ctl_command *c;
-    struct opt_def defs[OPTS_MAX];
-    size_t count = 0;
 
     buf_lit(
         out,
@@ -133,13 +131,21 @@ static void add_copse_overview(struct buf *out)
         "  copse [options] COMMAND [...]      talk to a member\n"
         "  copse COMMAND [...] DIR            work on a data directory, without a server\n"
         "  copse help COMMAND                 show a command's options, with examples\n"
+        "  copse help options                 show the options for connecting, such as --endpoints\n"
         "  copse version\n");
     for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
         if (commands_heading(c) != NULL)
             buf_printf(out, "\ncommands that %s:\n", commands_heading(c));
         buf_printf(out, "  %-14s  %s\n", c->name, c->text);
     }
-    buf_lit(out, "\noptions to talk to a member, after or before the command:\n");
+}
+
+void help_options(struct buf *out)
+{
+    struct opt_def defs[OPTS_MAX];
+    size_t count = 0;
+
+    buf_lit(out, "options to talk to a member, after or before the command:\n");
     for (size_t i = 0; i < commands_options_count; i++) {
         if (i == commands_options_count - COMMANDS_DEPRECATED_OPTIONS) {
             defs[count++] = help_option;

@@ -8,6 +8,8 @@
 #include <stdbool.h>
 
 void help_program(struct buf *out, const char *program);
+/* `copse help options`. */
+void help_options(struct buf *out);
 /* GROUP is NULL for a command of the program itself. */
 void help_command(struct buf *out, const char *program, const struct ctl_command *group,
                   const struct ctl_command *c);

@@ -49,7 +49,8 @@ def test_an_unknown_option_gets_a_suggestion(m):
             ("--endpionts x get /k", "flag provided but not defined: -endpionts; did you mean --endpoints?", ""),
             ("get --bogus /k", "flag provided but not defined: -bogus", "get ")):
         done = m.ctl(*words.split(), status=1)
-        assert (done.stdout, done.stderr) == ("", "%s\n`copse %s--help` lists the options.\n" % (first, command)), done
+        topic = command + "--help" if command else "help options"
+        assert (done.stdout, done.stderr) == ("", "%s\n`copse %s` lists the options.\n" % (first, topic)), done
 
 
 def test_the_output_format_may_follow_the_command(m):

@@ -177,7 +177,13 @@ def test_every_command_has_a_scene():
 
 
 def test_deprecated_options_come_last():
-    assert all("deprecated" in line for line in copse("help")[1].splitlines()[-2:])
+    assert all("deprecated" in line for line in copse("help", "options")[1].splitlines()[-2:])
+
+
+def test_the_help_ends_after_the_commands_and_points_to_the_options():
+    text = copse("help")[1]
+    assert text.splitlines()[-1].startswith("  restore ") and "copse help options" in text, text
+    assert "--endpoints urls" in copse("help", "options")[1]
 
 
 if __name__ == "__main__":

@@ -154,8 +154,8 @@ def main():
             print("the help is not understood: %r" % told.options)
             return 1
         compare(count, told)
-        general = subprocess.run([COPSE, "--help"], capture_output=True, text=True, check=True).stdout.split("before the command:\n")[1]
-        count.same("copse --help", sorted(told.options[""]), sorted(told.found("X:\n" + general, "X")))
+        general = subprocess.run([COPSE, "help", "options"], capture_output=True, text=True, check=True).stdout.partition("\n")[2]
+        count.same("copse help options", sorted(told.options[""]), sorted(told.found("X:\n" + general, "X")))
         misuse(count, told)
         misspell(count, told)
     finally:
