@@ -376,6 +376,15 @@ static int ask_neighbours(struct bootstrap *b, const struct found *f, const stru
     return rv == 0 ? 0 : blame_list(o, e);
 }
 
+/* A list that does not name a member with data is left over from another use of its host. */
+static bool is_list_left_over(const struct bootstrap *b, const struct options *o)
+{
+    const struct founder *self;
+    return o->join_peers.n == 0 &&
+           initial_cluster_self(&b->initial, o->initial_cluster, span_of(o->name),
+                                o->advertise_peer.text, o->advertise_peer.n, &self, NULL) != 0;
+}
+
 /* The directory wins over the flags, which may be out of date by now; they count when nothing has
  * come into the log yet. */
 static int go_on(struct bootstrap *b, const struct found *f, const struct options *o,
@@ -391,7 +400,7 @@ static int go_on(struct bootstrap *b, const struct found *f, const struct option
                    ? 0
                    : err_set(e, ERR_USAGE, "%s: nothing is in %s yet", ignored.text, o->data_dir);
     if (f->filled)
-        return ask_neighbours(b, f, o, e);
+        return is_list_left_over(b, o) ? 0 : ask_neighbours(b, f, o, e);
     int rv = found_or_join(b, o, systemd, f->member_id, e);
     if (rv == 0 && (b->cluster_id != f->cluster_id || b->member_id != f->member_id))
         rv = err_set(e, ERR_FOREIGN,

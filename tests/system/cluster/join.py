@@ -162,6 +162,14 @@ def test_the_list_of_the_state_existing_only_says_whom_to_ask():
         has_all(c)
 
 
+def test_a_list_that_is_left_over_does_not_stop_a_member_with_data():
+    """It names only a member of another cluster."""
+    with Cluster(2) as c:
+        own, foreign = (m.start() for m in c.all)
+        assert own.stop() == 0
+        own.launch("any=" + foreign.peer, "--initial-cluster-state", "existing").wait_healthy()
+
+
 def test_the_short_form_of_member_add_starts_the_member():
     with Cluster(2, member=Host) as c:
         first, new = c.all
