@@ -556,7 +556,11 @@ int clock_gettime(clockid_t id, struct timespec *t)
 
 def test_a_stop_sends_no_503_for_a_forwarded_write():
     """503 means that nothing was written. Here the proxy gives up on a half-closed connection while it stops."""
-    with FakeMember(lambda c, _: c.recv(1)) as fake, proxy_with(STEERED_CLOCKS, fake) as (p, top):
+    def stays_silent(connection, _):
+        until_closed = select.poll()
+        until_closed.register(connection, 0)  # the end of its input is no event
+        until_closed.poll()
+    with FakeMember(stays_silent) as fake, proxy_with(STEERED_CLOCKS, fake) as (p, top):
         p.serves()
         p.knows([fake])
         with p.connect() as write:
