@@ -64,6 +64,7 @@ def forward_until_behind(g):
     leader = g.leader()
     victim = next(m for m in g.all if m is not leader)
     filler, forwarded = full.Filler(os.path.dirname(victim.data)), 0
+    leader.insist("/large", "x")  # the disk may be full before the loop has created it
     filler.take()
     while "\ncopse_disk_full 1" not in victim.ask("GET", "/metrics").text:
         leader.insist("/large", "x" * 20000)
