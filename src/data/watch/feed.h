@@ -15,7 +15,7 @@ struct feed_slot {
     atomic_uint refs;       /* of watchers, and of the slot before; the hub holds the empty one */
     _Atomic uint64_t index; /* FEED_EMPTY until the fields below are set */
     struct event *event;    /* NULL: a gap. Events from `index` on were left out */
-    uint64_t position;      /* the hub's count of bytes, which tells how far a watcher is behind */
+    uint64_t position;      /* the hub's own count, which tells how far a watcher is behind */
     struct feed_slot *next;
 };
 

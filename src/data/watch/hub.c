@@ -9,6 +9,9 @@
 #include "data/watch/registry.h"
 
 #define HORIZONS_A_WINDOW 8 /* so often all streams check whether they are too slow */
+/* Positions count in parts of the window as it was at each publish. So a window that shrinks drops
+ * no watcher for events that did fit. */
+#define WINDOW_PARTS (UINT64_C(1) << 32)
 
 struct hub {
     struct history history;
@@ -23,11 +26,11 @@ struct hub {
     struct buf path; /* scratch of tell_below */
 
     size_t window_bytes;
-    uint64_t position;      /* bytes that were appended before the running publish */
-    uint64_t turn_position; /* the same at the last hub_wake */
-    uint64_t horizon;       /* the window's start, as the streams know it */
-    size_t slot_bytes;      /* of the running publish */
-    bool overflows;         /* this turn has filled the window */
+    uint64_t position; /* what was appended before the running publish, in WINDOW_PARTS */
+    uint64_t horizon;  /* the window's start, as the streams know it */
+    size_t turn_bytes; /* appended since the last hub_wake, before the running publish */
+    size_t slot_bytes; /* of the running publish */
+    bool overflows;    /* this turn has filled the window */
 };
 
 struct hub *hub_new(size_t events, size_t bytes, hub_existed *existed, void *ctx)
@@ -227,13 +230,17 @@ void hub_publish(struct hub *h, struct event *const *events, size_t n)
         if (h->watchers == 0)
             continue;
         /* The events of this publish are in memory anyway, but its slots are not. */
-        if (h->position - h->turn_position + slot_bytes > h->window_bytes || e->json_len == 0)
+        if (h->turn_bytes + slot_bytes > h->window_bytes || e->json_len == 0)
             h->overflows = true;
         deliver(h, e);
         if (h->slot_bytes > slot_bytes && !h->overflows)
             event_bytes += sizeof *e + e->path_len + e->json_len;
     }
-    h->position += num_min(event_bytes + h->slot_bytes, h->window_bytes / 3 * 2);
+    size_t bytes = num_min(event_bytes + h->slot_bytes, h->window_bytes / 3 * 2);
+    if (bytes == 0)
+        return;
+    h->turn_bytes += bytes;
+    h->position += (uint64_t)((double)bytes / (double)h->window_bytes * WINDOW_PARTS);
 }
 
 void hub_limit_window(struct hub *h, size_t bytes)
@@ -286,11 +293,11 @@ void hub_wake(struct hub *h)
 {
     while (!list_empty(&h->due))
         wake_feed(h, CP_CONTAINER_OF(h->due.next, struct feed, due));
-    h->turn_position = h->position;
+    h->turn_bytes = 0;
     h->overflows = false;
 
-    uint64_t horizon = num_excess(h->position, h->window_bytes);
-    if (horizon <= h->horizon + h->window_bytes / HORIZONS_A_WINDOW)
+    uint64_t horizon = num_excess(h->position, WINDOW_PARTS);
+    if (horizon <= h->horizon + WINDOW_PARTS / HORIZONS_A_WINDOW)
         return;
     h->horizon = horizon;
     LIST_FOREACH (pos, &h->subscriptions) {

@@ -77,6 +77,17 @@ TEST(one_wake_is_under_way_at_most)
     ck_assert_uint_eq(read_all(slow), 10);
 }
 
+TEST(a_window_that_shrinks_keeps_what_did_fit)
+{
+    hub_limit_window(hub, 4 * WINDOW_BYTES);
+    turn(9 * WINDOW_BYTES);
+    hub_limit_window(hub, WINDOW_BYTES);
+    turn(1);
+    ck_assert(!subscription_is_too_slow(slow));
+    turn(WINDOW_BYTES);
+    ck_assert(subscription_is_too_slow(slow));
+}
+
 TEST(the_last_reader_frees_an_event)
 {
     publish("/k", 1);
