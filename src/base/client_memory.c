@@ -2,14 +2,19 @@
 
 #include "base/memory_budget.h"
 #include "base/num.h"
+#include "base/proto/limits.h"
 
 #define SKIP_MS    20  /* a claim that cannot be granted lets smaller ones pass for so long */
 #define BLOCKED_MS 100 /* but one that only waits for its pool first holds them up for so long */
 
-/* In twelfths of the spare memory. Work that has begun may take more, so that it can end. */
+/* Sizes are in twelfths of the spare memory. Work that has begun may take more, so that it can end.
+ * New requests never get more than `max_bytes`, so slow clients cannot fill a large machine. */
 static const struct {
     unsigned size, size_when_begun;
-} twelfths[POOLS] = {[POOL_READS] = {4, 5}, [POOL_WRITES] = {3, 3}, [POOL_BODIES] = {2, 4}};
+    size_t max_bytes;
+} pool_sizes[POOLS] = {[POOL_READS] = {4, 5, LIMIT_BODIES_BYTES},
+                       [POOL_WRITES] = {3, 3, SIZE_MAX},
+                       [POOL_BODIES] = {2, 4, LIMIT_BODIES_BYTES}};
 
 void client_memory_init(struct client_memory *m)
 {
@@ -23,7 +28,9 @@ void client_memory_init(struct client_memory *m)
 static size_t pool_bytes(const struct memory_budget *budget, enum memory_pool pool, bool has_begun)
 {
     size_t spare_bytes = (size_t)atomic_load_explicit(&budget->spare_bytes, memory_order_relaxed);
-    return spare_bytes / 12 * (has_begun ? twelfths[pool].size_when_begun : twelfths[pool].size);
+    if (has_begun)
+        return spare_bytes / 12 * pool_sizes[pool].size_when_begun;
+    return num_min(spare_bytes / 12 * pool_sizes[pool].size, pool_sizes[pool].max_bytes);
 }
 
 /* The largest requests exclude each other, but leave a part of the pool to smaller ones. They are

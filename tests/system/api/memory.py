@@ -16,10 +16,10 @@ from lib.member import Member
 
 
 def test_bodies_together():
-    """What all clients send at a time has a bound: the one beyond it is told, and others are served."""
-    together, small, each = 268435456, 65536, FORM - 1000
+    """What all clients send at a time has a bound: one of those that have stalled is told, and others are served."""
+    together, small, each = 268435456, 8192, FORM - 1000
     with Member() as s, contextlib.ExitStack() as stack:
-        head = b"PUT /v2/keys/b HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n" % FORM + FORM_TYPE + b"\r\nvalue="
+        head = b"PUT /v2/keys/b?prevIndex=1 HTTP/1.1\r\nHost: a\r\nAccept: */*\r\nContent-Length: %d\r\n" % FORM + FORM_TYPE + b"\r\nvalue="
         clients, piece = [], b"v" * (each - len("value="))
         for _ in range(together // each):
             c = stack.enter_context(s.connect())
@@ -29,17 +29,19 @@ def test_bodies_together():
         last.sendall(head + piece)
         last.sendall(b"v" * 1000)
         same(s.ask("PUT", "/v2/keys/small", "value=" + "v" * (small - len("value=")))[0], 201, "a small one")
-        status, _, body = answer_of(last)
-        same((status, error(body)), (503, (300, "etcdserver: too many requests")), "one beyond")
-        clients[0].sendall(b"v" * 1000)
-        assert head_of(clients[0])[0] in (200, 201), "within"
+        same(answer_of(last)[0], 404, "one beyond, whose condition keeps the response small")
+        for c in clients:
+            c.sendall(b"v" * 1000)
+        refusals = [error(body) for status, _, body in map(answer_of, clients) if status != 404]
+        same(set(refusals), {(300, "etcdserver: too many requests")}, "those that were in its way")
+        assert len(refusals) < len(clients) / 2, len(refusals)
         for c in clients:
             c.close()
-        wait_for(lambda: s.ask("PUT", "/v2/keys/b", "value=" + "v" * each)[0] == 200, "room again")
+        wait_for(lambda: s.ask("PUT", "/v2/keys/b", "value=" + "v" * each)[0] < 300, "room again")
 
 
 def test_replies_together():
-    """What is kept for clients that do not read has the same bound. That they are cut is in slow.py."""
+    """What is kept for clients that do not read has the same bound. One of them is cut when another request needs its memory."""
     together, each = 268435456, 3000000
     with Member() as s, contextlib.ExitStack() as stack:
         s.put("/escaped", "\x01" * each)  # six bytes of JSON each
@@ -49,9 +51,10 @@ def test_replies_together():
             c.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
             same(c.recv(12, socket.MSG_WAITALL), b"HTTP/1.1 200", "within")
             clients.append(c)
-        status, body = s.ask("GET", "/v2/keys/escaped")
-        same((status, error(body)), (503, (300, "etcdserver: too many requests")), "one beyond")
         same(s.ask("GET", "/v2/keys/nothing")[0], 404, "a small one")
+        same("http.client_cut" in s.log(), False, "cut while there was room")
+        same(s.ask("GET", "/v2/keys/escaped")[0], 200, "one beyond")
+        s.logs("http.client_cut")
         for c in clients:
             c.close()
         wait_for(lambda: s.ask("GET", "/v2/keys/escaped")[0] == 200, "room again")
