@@ -129,6 +129,7 @@ void api_accounts_forget(const struct accounts **seen);
 struct watch_head {
     enum v2_code code; /* V2_OK; EVENT_INDEX_CLEARED with oldest; others with a cause */
     const char *cause;
+    bool is_busy; /* the client may ask again in a moment */
     uint64_t oldest;
     uint64_t etcd_index, raft_index, raft_term;
 };

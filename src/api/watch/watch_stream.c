@@ -85,9 +85,16 @@ void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *ca
 {
     s->head.code = code;
     s->head.cause = cause;
+    s->head.is_busy = false;
     if (s->spec.follows)
         watch_queue_add(&s->queue, watch_line_error(code, cause, s->spec.framed));
     break_off(s);
+}
+
+void watch_stream_fail_busy(struct watch_stream *s)
+{
+    watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+    s->head.is_busy = true;
 }
 
 void watch_stream_end(struct watch_stream *s, uint64_t index)
@@ -125,7 +132,7 @@ static bool hold_line(struct watch_stream *s, size_t bytes)
 {
     if (bytes <= MEMORY_HOLD_SMALL || memory_hold(&s->memory, s->memory.bytes + bytes))
         return true;
-    watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+    watch_stream_fail_busy(s);
     return false;
 }
 
@@ -210,7 +217,7 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
 
     if (engine_is_loading(s->engine)) {
         store_unpin(store, s->slot);
-        watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+        watch_stream_fail_busy(s);
         return;
     }
 
@@ -230,7 +237,7 @@ static void begin_state(struct watch_stream *s, uint64_t now_s)
     if (!allowed) {
         watch_stream_fail(s, V2_UNAUTHORIZED, "Insufficient credentials");
     } else if (lacks_room || (large && (s->pin == NULL || engine_is_loading(s->engine)))) {
-        watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+        watch_stream_fail_busy(s);
     } else if (large || hold_line(s, text.len)) {
         s->head.code = V2_OK;
         watch_queue_add(&s->queue, watch_line_reset(s->spec.framed));
@@ -251,7 +258,7 @@ static void add_piece(struct watch_stream *s)
     bool more = watch_state_more(s->state, &text, PIECE_BYTES, s->memory.budget);
 
     if (watch_state_lacks_room(s->state)) {
-        watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+        watch_stream_fail_busy(s);
     } else if (hold_line(s, text.len)) {
         add_text(s, &text);
         if (!more)

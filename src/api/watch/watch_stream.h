@@ -132,6 +132,8 @@ void watch_stream_end(struct watch_stream *s, uint64_t index);
 void watch_stream_interrupt(struct watch_stream *s, uint64_t index);
 /* Ends it with an error. CAUSE: static. */
 void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *cause);
+/* The same if the member lacks the memory or the time for it just now. */
+void watch_stream_fail_busy(struct watch_stream *s);
 bool watch_stream_is_allowed(const struct watch_stream *s, const struct accounts *a);
 /* The client may not read it any more: drops the queue as watch_stream_fall_back, and ends. */
 void watch_stream_revoke(struct watch_stream *s);

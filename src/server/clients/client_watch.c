@@ -63,7 +63,7 @@ static void ask_engine(struct client_watch *s)
         count_held(s, true);
         worker_gave(s->worker);
     } else if (s->client->request != NULL) {
-        watch_stream_fail(&s->stream, V2_RAFT_INTERNAL, CAUSE_TOO_MANY);
+        watch_stream_fail_busy(&s->stream);
     } else {
         watch_stream_not_asked(&s->stream);
         note(s);
@@ -279,7 +279,7 @@ static void count_state(struct client_watch *s)
     watch_memory_count_state(&s->memory, w, unsent_bytes(s));
     if (watch_memory_count_paths(&s->memory, w, path_bytes) &&
         !http_server_fits_watch(w->server, atomic_load(&w->server->watches) - 1))
-        watch_stream_fail(&s->stream, V2_RAFT_INTERNAL, CAUSE_TOO_MANY);
+        watch_stream_fail_busy(&s->stream);
 }
 
 /* With an empty queue. False: there is nothing to send yet. */
@@ -423,7 +423,7 @@ static void answer(struct client_watch *s)
     struct api_reply r = {0};
 
     if (!api_watch_head(&stream->head, &stream->spec, &r)) {
-        if (stream->head.cause != NULL && strcmp(stream->head.cause, CAUSE_TOO_MANY) == 0)
+        if (stream->head.is_busy)
             reply_try_later(&r);
         client_watch_done(s);
         reply_send(k, &r);
