@@ -34,16 +34,8 @@ bool command_line_is_near_global(const char *word)
     return near_option(commands_options, commands_options_count, word) != NULL;
 }
 
-/* The word that opts_parse has refused as unknown, or NULL. */
-static const char *unknown_option(struct buf *why)
-{
-    static const char unknown[] = "flag provided but not defined: ";
-
-    return span_starts(buf_as_span(why), SPAN(unknown)) ? buf_cstr(why) + strlen(unknown) : NULL;
-}
-
 /* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. WORD may be
- * NULL, or point into WHY. */
+ * NULL. */
 static void add_advice(const struct session *s, const struct opts *o, const char *word,
                        struct buf *why)
 {
@@ -108,7 +100,7 @@ bool command_line_read_leading(struct session *s, char **words, size_t count, st
 
     if (opts_parse(o, commands_options, known, OPTS_LEADING, syntax_of(s), words, count, why) !=
         0) {
-        add_advice(s, o, unknown_option(why), why);
+        add_advice(s, o, o->unknown, why);
         return false;
     }
     take_globals(s, o, 0);
@@ -163,7 +155,7 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
     const char *stray = rc != 0 || o->help ? NULL : stray_option(c, o);
 
     if (rc != 0) {
-        add_advice(s, o, unknown_option(why), why);
+        add_advice(s, o, o->unknown, why);
     } else if (stray != NULL) {
         buf_printf(why, "%s is no option of this command", stray);
         add_advice(s, o, stray, why);

@@ -224,11 +224,13 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
             continue;
         }
         if (def == NULL) {
-            if (f.name.len == 0 || f.name.ptr[0] == '-')
+            if (f.name.len == 0 || f.name.ptr[0] == '-') {
                 buf_printf(why, "bad flag syntax: %s", f.word);
-            else
+            } else {
                 buf_printf(why, "flag provided but not defined: -%.*s", (int)f.name.len,
                            f.name.ptr);
+                o->unknown = f.word;
+            }
             return ERR_USAGE;
         }
         if (def->kind != OPT_BOOL && !flags_take_value(&f))

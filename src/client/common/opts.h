@@ -52,6 +52,7 @@ struct opts {
     size_t args_count;
     size_t dashes_at;      /* arguments before `--`; SIZE_MAX without it */
     uint64_t follows_bool; /* a bit for each of the first arguments: see opts_follows_bool */
+    const char *unknown;   /* the word that opts_parse has refused as no option of `defs`, or NULL */
 };
 
 enum opts_place {
