@@ -371,9 +371,10 @@ int program_judge(const struct program *p, const char *purpose, int errnum, int 
     if (errnum != 0)
         return err_sys(e, errnum, "run %s", purpose);
     if (WIFSIGNALED(status))
-        return err_set(e, ERR_USAGE, "%s" PROGRAM_KILLED_TEXT "%d", purpose, WTERMSIG(status));
+        return err_set(e, ERR_USAGE, "%s command was killed by signal %d", purpose,
+                       WTERMSIG(status));
     if (status == 0)
         return 0;
     return err_set(e, WEXITSTATUS(status) == STATUS_NOT_FOUND ? -ENOENT : ERR_USAGE,
-                   "%s" PROGRAM_EXITED_TEXT "%d", purpose, WEXITSTATUS(status));
+                   "%s command exited with status %d", purpose, WEXITSTATUS(status));
 }

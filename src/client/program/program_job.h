@@ -33,9 +33,6 @@ int program_job_check(struct program_job *job, int *status) CP_MUST_CHECK;
 /* Kills a program that still runs, with its group and descendants. Sets `last_line`. */
 void program_job_fini(struct program_job *job);
 
-#define PROGRAM_EXITED_TEXT " command exited with status "
-#define PROGRAM_KILLED_TEXT " command was killed by signal "
-
 /* Turns the result of a job into 0, or an error such as "PURPOSE command exited with status 22". It
  * is -ENOENT if the program is missing, or the status is 127, as from sh for a missing command. */
 int program_judge(const struct program *p, const char *purpose, int errnum, int status,

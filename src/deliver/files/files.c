@@ -5,7 +5,6 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "client/tree/key_path.h"
-#include "deliver/report/wording.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -91,7 +90,11 @@ static const char *obstacle(const struct files *f, const struct file_walk *w)
     if (file_tree_is_mount(&w->status) && (!is_dir || w->depth > 0))
         return "is a mount point; " FILES_NOT_REPLACEABLE;
     if (w->depth == 0 && f->content != NULL && is_dir != f->content->is_dir)
-        return is_dir ? WORDING_DEST_IS_DIRECTORY : WORDING_DEST_IS_FILE;
+        return is_dir ? "is a directory, but the content is one file; name a file in it, or move "
+                        "the directory away"
+                      : "is a file, but the key is a directory; to write its keys as one file, add "
+                        "--format json. If push has split your file into these keys, push it again "
+                        "with --format raw --delete";
     return w->depth > FILES_DEPTH_MAX ? "was not written by pull" : NULL;
 }
 

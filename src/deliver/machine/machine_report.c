@@ -1,6 +1,5 @@
 /* What the machine says of itself: see machine.h. */
 #include "deliver/machine/machine_priv.h"
-#include "deliver/report/wording.h"
 
 #include <inttypes.h>
 
@@ -40,7 +39,7 @@ static const char *consequence(const struct machine *m)
         return m->rules.watches ? "went back, and is about to try the change once more"
                                 : "went back, and the next pull tries the change once more";
     return m->rules.watches
-               ? "went back, and " WORDING_REFUSES
+               ? "went back, and refuses this change. Push a fix, or send SIGHUP to retry"
                : "went back, and refuses this change until an input or an option changes";
 }
 
@@ -117,7 +116,7 @@ static struct machine_failure local_problem(const struct machine *m)
     if (problem.status != EXIT_FINE)
         return problem;
     if (m->is_edited)
-        return failure(EXIT_ARGUMENTS, "changed by hand", WORDING_EDIT_STAYS);
+        return failure(EXIT_ARGUMENTS, "changed by hand", REPORT_EDIT_HINT);
     if (health_verdict_is_unhealthy(&m->health) && m->saved.standing == STANDING_PROVEN &&
         !health_verdict_is_baking(&m->health))
         return (struct machine_failure){EXIT_COMMAND, m->health.row.why, OUTCOME_FAILED};

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/num.h"
-#include "deliver/report/wording.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -33,16 +32,14 @@ static const char *describe_delay(const struct machine *m)
 /* Scripts read the index from the end of the line, so only a terminal and the journal get more. */
 static void print_progress(struct agent *a, const char *line, bool is_current)
 {
-    struct buf text = {0};
+    const char *outcome = "";
 
-    wording_as_released(&text, line);
     if (is_current && (isatty(STDOUT_FILENO) != 0 || systemd_is_journal(STDOUT_FILENO)))
-        buf_span(&text, a->actions.has_replaced ? SPAN(", written") : SPAN(", unchanged"));
+        outcome = a->actions.has_replaced ? ", written" : ", unchanged";
     if (is_current)
         a->actions.has_replaced = false;
-    printf("%s: %s\n", a->settings->dest, buf_cstr(&text));
+    printf("%s: %s%s\n", a->settings->dest, line, outcome);
     fflush(stdout);
-    buf_fini(&text);
 }
 
 /* `report` is NULL if there is none. */

@@ -6,7 +6,6 @@
 #include "client/common/preview.h"
 #include "client/common/reply.h"
 #include "client/tree/key_path.h"
-#include "deliver/report/wording.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -54,18 +53,6 @@ static bool write_if_set(struct buf *out, const char *before, const char *text)
     return is_set;
 }
 
-static bool write_error_if_set(struct buf *out, const char *before, const char *error)
-{
-    struct buf text = {0};
-
-    wording_as_released(&text, error != NULL ? error : "");
-
-    bool is_set = write_if_set(out, before, buf_cstr(&text));
-
-    buf_fini(&text);
-    return is_set;
-}
-
 static void write_inputs(struct buf *out, const struct report *report)
 {
     buf_lit(out, ",\"inputs\":[");
@@ -83,7 +70,7 @@ static void write_trial(struct buf *out, const struct report_trial *trial)
 {
     buf_printf(out, ",\"trial\":{\"id\":%" PRIu64 ",\"step\":\"%s\"", trial->id,
                step_names[trial->step]);
-    write_error_if_set(out, ",\"error\":", trial->error);
+    write_if_set(out, ",\"error\":", trial->error);
     write_if_set(out, ",\"hint\":", trial->hint);
     if (trial->was_unhealthy)
         buf_lit(out, ",\"was_unhealthy\":true");
@@ -94,7 +81,7 @@ void report_write(struct buf *out, const struct report *report)
 {
     write_string(out, "{\"key\":", report->key);
     buf_printf(out, ",\"index\":%" PRIu64, report->index);
-    if (!write_error_if_set(out, ",\"error\":", report->error))
+    if (!write_if_set(out, ",\"error\":", report->error))
         buf_lit(out, ",\"error\":\"\"");
     write_string(out, ",\"state\":",
                  state_names[report->state == REPORT_BEHIND ? REPORT_BAKING : report->state]);
@@ -118,7 +105,7 @@ void report_write(struct buf *out, const struct report *report)
         buf_lit(out, ",\"tries_again\":true");
     if (report->state == REPORT_FAILED)
         buf_printf(out, ",\"blames_change\":%s", report->blames_change ? "true" : "false");
-    if (write_error_if_set(out, ",\"unhealthy\":{\"reason\":", report->unhealthy.reason))
+    if (write_if_set(out, ",\"unhealthy\":{\"reason\":", report->unhealthy.reason))
         buf_printf(out, ",\"since\":%" PRIu64 "}", report->unhealthy.since_s);
     if (write_if_set(out, ",\"lock\":{\"key\":", report->lock.key)) {
         write_if_set(out, ",\"use\":", lock_use_names[report->lock.use]);

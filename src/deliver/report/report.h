@@ -9,7 +9,8 @@
  *
  * Health is a field of its own, since a machine can be unhealthy in any state:
  *
- *     "unhealthy":{"reason":"health ended with 1","since":1798300000},"fails_since":57
+ *     "unhealthy":{"reason":"health command exited with status 1","since":1798300000},
+ *     "fails_since":57
  *
  * A canary that is going back has the state `trying` and the step `failed`. If it cannot go back,
  * both are `failed`, and `error` says why.
@@ -36,6 +37,10 @@
 /* The `error` of a pull that was stopped, and of its trial. Readers of reports know this text, so
  * it must not change. */
 #define REPORT_STOPPED_TEXT "pull was stopped"
+/* For people who see that a machine is `edited`. */
+#define REPORT_EDIT_HINT                                                                           \
+    "the edit stays until a key changes, or pull or its server restarts. To restore the files "    \
+    "now, send SIGHUP to pull, as with: systemctl reload copse-pull@NAME"
 /* For people who see that a machine has failed. */
 #define REPORT_OUTPUT_HINT                                                                         \
     "The output of a failed command is in the log of pull on that machine. With pull "             \

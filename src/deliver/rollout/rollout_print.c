@@ -5,7 +5,6 @@
 #include "base/num.h"
 #include "client/common/preview.h"
 #include "client/common/print.h"
-#include "deliver/report/wording.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -170,7 +169,7 @@ static void print_remarks(const struct rollout_states *r)
         add_remark(&out, machine, "does not count: ", machine->excuse);
     }
     if (rollout_states_count(r, REPORT_EDITED) > 0)
-        buf_lit(&out, "Note: on an edited machine, " WORDING_EDIT_STAYS "\n");
+        buf_lit(&out, "Note: on an edited machine, " REPORT_EDIT_HINT "\n");
     if (blocked != NULL) {
         add_between(&out, "Note: ", blocked->name, " ");
         report_say_waiting(&out, blocked->report.lock.key, holder_of(blocked), r->directory);

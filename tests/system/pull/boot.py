@@ -80,7 +80,7 @@ def test_change_that_has_failed_its_check_is_not_shown_to_a_starting_service():
         with unit(m, *CHECK, *REPORT) as (pull, becomes_ready, _):
             becomes_ready()
             pull.says("not tried again in the first minute")
-            m.becomes("failed", "check ended with 1")
+            m.becomes("failed", "check command exited with status 1")
             (m.home / "mended").touch()
             pull.send_signal(signal.SIGHUP)
             wait_for(lambda: m.report()["state"] == "current", "SIGHUP does not end the minute")

@@ -11,7 +11,7 @@ from lib.client import Client
 from lib.harness import Skipped, run, wait_for
 from lib.ports import free_port
 from system.pull.machine import REPORT, content
-from system.pull.service import LOGS_WENT_BACK, LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
+from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 LIVE = "--live", "pool=/pool", "--render", "tr -d ' \n\"{}'; echo"
 NGINX = "nginx -p . -c nginx.conf -e stderr"
@@ -52,8 +52,8 @@ def test_current_means_healthy_now():
         with m.watch(*SERVICE, *SHORT, *REPORT, "--heartbeat", "200ms") as pull:
             m.becomes("current", heartbeat=0.2)
             (m.home / "sick").touch()
-            report = m.becomes("unhealthy", "health ended with 1", index=index)
-            assert report["unhealthy"]["reason"] == "health ended with 1" and report["unhealthy"]["since"] > 1e9
+            report = m.becomes("unhealthy", "health command exited with status 1", index=index)
+            assert report["unhealthy"]["reason"] == "health command exited with status 1" and report["unhealthy"]["since"] > 1e9
             assert report["fails_since"] >= index
             pull.says("Error:  dest: health command exited with status 1")
             (m.home / "sick").unlink()
@@ -123,7 +123,7 @@ def test_going_back_restores_modes_and_owners():
             os.chown(m.dest / "private/password", 1234, 5678)
         before = rights()
         m.replace({"conf": "bad"})
-        assert LOGS_WENT_BACK in m.pull(*service, "--reload", "! grep -q bad dest/conf || chmod 666 dest/conf", status=6).stderr
+        assert WENT_BACK in m.pull(*service, "--reload", "! grep -q bad dest/conf || chmod 666 dest/conf", status=6).stderr
         assert content(m.dest) == good and rights() == before
         m.pull(*service, "--mode", "password=640", status=6)
         assert content(m.dest) == good and rights() == {**before, "private/password": (0o640, *before["private/password"][1:])}

@@ -13,7 +13,7 @@ from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import environment
 from system.pull.machine import REPORT, content
-from system.pull.service import LOGS_WENT_BACK, LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
+from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 
 def test_slow_run_has_failed():
@@ -59,7 +59,7 @@ def test_single_pull_on_a_sick_machine_tries_each_version_once():
         m.pull(*SERVICE, *SHORT)
         m.store("bad,")
         with m.watch(*SERVICE, *SHORT, *REPORT, "--check", "! grep -q bad {}"):
-            m.becomes("failed", "check ended with 1")
+            m.becomes("failed", "check command exited with status 1")
             assert m.loads() == "good,new,good,new,"
 
 
@@ -127,7 +127,7 @@ def test_trouble_with_the_directory_for_templates_blames_no_change():
             m.becomes("failed", "need a writable $TMPDIR", blames_change=False)
             scratch.mkdir()
             m.store({"v": "bad"})
-            m.becomes("failed", "render ended with 1", blames_change=True)
+            m.becomes("failed", "render command exited with status 1", blames_change=True)
 
 
 def test_bad_change_is_refused_until_an_input_changes_or_sighup_comes():
@@ -138,12 +138,12 @@ def test_bad_change_is_refused_until_an_input_changes_or_sighup_comes():
             m.becomes("failed", REFUSED, index=good, refused=bad)
             assert m.loads() == "good,bad,good,bad,good," and content(m.dest) == b"good," and "probed" not in json.dumps(m.report())
         m.ask("DELETE", "/v2/keys/status/m")
-        assert LOGS_WENT_BACK + ", and refuses" in m.pull(*SERVICE, *SHORT, status=6).stderr
+        assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr
         with m.watch(*SERVICE, *SHORT, *REPORT, "--report-output") as pull:
             m.becomes("failed", REFUSED, refused=bad)
             assert m.loads().count("bad") == 2
             pull.send_signal(signal.SIGHUP)
-            m.becomes("failed", "health ended with 1: probed; went back, and refuses")
+            m.becomes("failed", "health command exited with status 1: probed; went back, and refuses")
             assert m.loads() == "good," + "bad,good," * 4
             m.becomes("current", index=m.store("fixed,"))
 
@@ -230,7 +230,7 @@ def test_killed_during_the_reload_it_begins_again():
         m.store("bad,")
         m.pull(*SERVICE, "--reload", "kill -9 $PPID", *SHORT, status=-signal.SIGKILL)
         assert content(m.dest) == b"bad,"
-        assert LOGS_WENT_BACK in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
+        assert WENT_BACK in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
 
 
 def test_without_health_nothing_is_kept_and_damage_is_no_obstacle():
@@ -398,7 +398,7 @@ def test_content_that_breaks_the_reload_is_refused():
     with Service() as m:
         good = m.settle("good,")
         with m.watch(*SERVICE, "--reload", SERVICE[1] + " && grep -q good dest", *SHORT, *REPORT):
-            m.becomes("failed", "reload ended with 1; went back, and refuses", index=good, refused=m.store("new,"))
+            m.becomes("failed", "reload command exited with status 1; went back, and refuses", index=good, refused=m.store("new,"))
             assert m.loads() == "good,new,good,new,good,"
 
 
@@ -408,7 +408,7 @@ def test_single_pull_makes_the_second_attempt_in_its_next_run():
         m.store("bad,")
         assert "went back, and the next pull tries" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,"
         for _ in range(2):
-            assert LOGS_WENT_BACK + ", and refuses" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
+            assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
         m.pull(*SERVICE, *SHORT, "--health", "true")  # another option forgets the refusal
 
 

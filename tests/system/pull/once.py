@@ -152,7 +152,7 @@ def test_commands_that_fail():
             m.replace(new)
             m.fails(6, "check command exited with status 4", "--check", "grep -q new {}%s && ! grep -rq new dest && exit 4" % path)
             m.fails(6, "check command exited with status 5", "--check", "grep -rq new dest && exit 5", *REPORT)
-            m.reports(index, "check ended with 5")
+            m.reports(index, "check command exited with status 5")
             m.replace(old)
             m.pull(*RELOAD)
             assert m.reloads() == 1

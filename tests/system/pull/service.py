@@ -7,8 +7,7 @@ HEALTH = "echo >>probes; echo probed; ! test -e sick && ! grep -qs bad loaded"
 SERVICE = "--reload", "cp dest loaded && cat dest >>reloads", "--health", HEALTH
 SHORT = "--bake", "0"
 LONG = "--bake", "1h"
-WENT_BACK = "health ended with 1; went back"  # in a report
-LOGS_WENT_BACK = "health command exited with status 1; went back"
+WENT_BACK = "health command exited with status 1; went back"
 REFUSED = WENT_BACK + ", and refuses"
 
 

@@ -188,8 +188,8 @@ def test_nginx_follows_pushes_and_survives_a_broken_one():
                 serves("a", "b")
                 good = content(m.dest)
                 push('a: "%s nonsense"' % a)
-                m.reports(index, "check ended with 1")
-                assert m.ctl("rollout", "/status", status=5).stdout == "m %d failed: check ended with 1\n" % index
+                m.reports(index, "check command exited with status 1")
+                assert m.ctl("rollout", "/status", status=5).stdout == "m %d failed: check command exited with status 1\n" % index
                 assert content(m.dest) == good
                 serves("a", "b")
                 m.reports(push('b: "%s"' % b))

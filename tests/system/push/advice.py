@@ -141,31 +141,32 @@ def test_an_edit_by_hand_is_undone_as_advised():
             m.reports(index)
             m.dest.write_text("by hand")
             pull.says("changed by hand; the edit stays until")
-            m.reports(index, "changed by hand; the next round repairs it")  # as released
+            wait_for(lambda: m.report()["error"].startswith("changed by hand; the edit stays until"), "the edit is not reported")
             wait_for(lambda: "send SIGHUP" in m.ctl("rollout", status=5).stderr, "rollout gives no advice")
             assert content(m.dest) == b"by hand"
             pull.send_signal(signal.Signals[re.search(r"send (SIG\w+)", pull.text()).group(1)])
             wait_for(lambda: content(m.dest) == b"one", "the edit stays")
 
 
-def test_reports_keep_their_released_wording():
+def test_reports_have_the_words_of_the_log():
     with Machine() as m:
         def reported(*options):
-            m.pull(*REPORT, *options, status=None)
-            return m.report()["error"]
+            log, text = m.pull(*REPORT, *options, status=None).stderr, m.report()["error"]
+            assert text in log and text in m.ctl("rollout", status=5).stdout, log
+            return text
         m.store("one")
-        assert reported("--check", "kill -9 $$") == "check ended with signal 9"
+        assert reported("--check", "kill -9 $$") == "check command was killed by signal 9"
         m.dest.mkdir()
-        assert reported() == "is a directory, but the content is one file"
+        assert reported().startswith("is a directory, but the content is one file; name a file in it")
         m.dest.rmdir()
         with m.watch(*REPORT, "--health", "grep -q one dest", "--bake", "100ms") as pull:
             pull.says("dest: index")
             m.store("two")
-            pull.says("health command exited with status 1; went back, and refuses this change. Push a fix")
-            released = "health ended with 1; went back, and refuses this change until an input changes or SIGHUP comes"
-            wait_for(lambda: m.report()["error"].startswith(released), "the refusal is not reported")
+            refusal = "health command exited with status 1; went back, and refuses this change. Push a fix"
+            pull.says(refusal)
+            wait_for(lambda: m.report()["error"].startswith(refusal), "the refusal is not reported")
         m.replace({"a": "1"})
-        assert reported() == "is a file, but the key is a directory; use --format or --render"
+        assert reported().startswith("is a file, but the key is a directory; to write its keys as one file")
 
 
 def test_pull_tells_people_whether_it_has_written():

@@ -25,7 +25,7 @@ def lose_backend(site, *names):
     for name in names:
         site.file(name, "80").unlink()
     for name in names:
-        assert site.shows(name, "unhealthy").endswith(": health ended with 1\n")
+        assert site.shows(name, "unhealthy").endswith(": health command exited with status 1\n")
 
 
 def test_fix_gets_through_to_a_fleet_that_is_down():
@@ -35,8 +35,8 @@ def test_fix_gets_through_to_a_fleet_that_is_down():
         wait_for(lambda: 'copse_rollout_machines{state="unhealthy"} 2\n' in site.ctl("rollout", "--metrics").stdout, "the metric is wrong")
         with waiting_rollout(site, "--fail-fast"):
             pass
-        assert site.push("82", *ONE, status=6)[:3] == ["trying on a", "a was unhealthy before the change", "a failed: health ended with 1"]
-        assert "a failed its last trial: health ended with 1" in site.ctl("rollout", status=5).stderr
+        assert site.push("82", *ONE, status=6)[:3] == ["trying on a", "a was unhealthy before the change", "a failed: health command exited with status 1"]
+        assert "a failed its last trial: health command exited with status 1" in site.ctl("rollout", status=5).stderr
         for name in "ab":
             site.file(name, "81").touch()
         assert site.push("81", *ONE)[:3] == ["trying on a", "a was unhealthy before the change", "a passed"]
@@ -82,7 +82,7 @@ def test_host_files_go_in_waves():
             site.start(name, *HEALTH, key="/hosts/" + name)
         site.settles()
         said = push(*ONE, status=6, a="81", **dict.fromkeys("bcde", "bad")).stderr
-        assert said.splitlines()[:4] == ["trying on a", "a passed", "trying on b", "b failed: health ended with 1"], said
+        assert said.splitlines()[:4] == ["trying on a", "a passed", "trying on b", "b failed: health command exited with status 1"], said
         assert [site.loaded(name) for name in "cde"] == [["80"]] * 3
         site.settles()
         lines = push(*ONE, **dict.fromkeys("abcde", "82")).stderr.splitlines()
@@ -97,9 +97,9 @@ def test_canary_that_cannot_go_back_is_failed():
         site.start("a", *RENDER, *HEALTH, "--reload", RELOAD[1] + "; if grep -q bad dest; then touch stuck; else test ! -e stuck; fi")
         site.settles()
         lines = site.push("bad", *ONE, "--wait", "1h", status=6)
-        assert lines[-2:] == ["a is not back: reload ended with 1; cannot go back",
+        assert lines[-2:] == ["a is not back: reload command exited with status 1; cannot go back",
                               "Error:  the change failed on 1 machine; nothing was written"], lines
-        assert "reload ended with 1" in site.shows("a", "failed")
+        assert "reload command exited with status 1" in site.shows("a", "failed")
         site.file("a", "stuck").unlink()
         site.settles()
 

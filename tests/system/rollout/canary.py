@@ -101,7 +101,7 @@ def test_bad_change_reaches_one_machine_and_a_good_one_all():
         site.start_all("web/a", "web/b")
         before, other = m.node("/web/port"), m.node("/status/web/b")["value"]
         assert site.push("bad", *ONE, status=6) == [
-            "trying on web/a", "web/a failed: health ended with 1", "web/a is back at index %d" % before["modifiedIndex"],
+            "trying on web/a", "web/a failed: health command exited with status 1", "web/a is back at index %d" % before["modifiedIndex"],
             "Note: web/a says: it never passed; if the service needs time to start, give pull --grace",
             "Error:  the change failed on 1 machine; nothing was written"]
         assert m.node("/web/port") == before and m.node("/status/web/b")["value"] == other
@@ -130,7 +130,7 @@ def test_stages_names_and_machines_without_health():
 def test_directory_for_each_host_gets_waves():
     with Member() as m, Site(m) as site:
         site.start_all("a/app", "b/app", "c/app")
-        assert site.push("bad", *ONE, status=6)[:2] == ["trying on a/app", "a/app failed: health ended with 1"]
+        assert site.push("bad", *ONE, status=6)[:2] == ["trying on a/app", "a/app failed: health command exited with status 1"]
         assert site.loaded("b/app") == site.loaded("c/app") == ["80"]
 
 
@@ -140,7 +140,7 @@ def test_each_service_of_a_directory_gets_a_canary():
             m.put("/templates/" + name[2:])
             site.start(name, *HEALTH, "--health", health, *TEMPLATED, "/templates/" + name[2:])
         site.settles()
-        assert site.push("bad", *ONE, status=6)[:4] == ["trying on a-cache", "a-cache passed", "trying on b-app", "b-app failed: health ended with 1"]
+        assert site.push("bad", *ONE, status=6)[:4] == ["trying on a-cache", "a-cache passed", "trying on b-app", "b-app failed: health command exited with status 1"]
         assert site.loaded("c-app") == ["80"]
 
 
@@ -176,7 +176,7 @@ def test_machine_that_has_passed_goes_on_probing():
         push = in_a_long_trial(site)
         assert site.shows("web/a", "trying") and m.get("/web/port") == "80"
         site.file("web/a", "sick").touch()
-        push.says("web/a failed: health ended with 1")
+        push.says("web/a failed: health command exited with status 1")
         site.file("web/a", "sick").unlink()
         assert push.poll() is None, "it waits for db/a"
         site.release("db/a")
@@ -194,7 +194,7 @@ def test_failure_is_reported_before_a_slow_way_back():
         site.loads("web/a", "80", "81")
         site.file("web/a", "sick").touch()
         site.release("web/a")
-        push.says("web/a failed: health ended with 1")
+        push.says("web/a failed: health command exited with status 1")
         site.loads("db/a", "80", "81", "80")
         for name in "sick", "stay":
             site.file("web/a", name).unlink()
@@ -276,7 +276,7 @@ def test_layers_and_templates_with_accounts_tls_and_proxy():
         assert "permission to read the reports" in push(*ONE, user="blind", status=4, template="new-")[0]
         assert "110: " in push(*ONE, user="reader", status=4)[0]
         assert "101: " in push(*ONE, env=environment(COPSE_FENCE="/cfg/pool@1"), status=4)[0]
-        assert push(*ONE, status=6, **{"b.yaml": "port: bad\n"})[:4] == ["trying on a", "a passed", "trying on b", "b failed: health ended with 1"]
+        assert push(*ONE, status=6, **{"b.yaml": "port: bad\n"})[:4] == ["trying on a", "a passed", "trying on b", "b failed: health command exited with status 1"]
         assert site.loaded("a") == ["port-80", "new-80", "port-80"]
         assert push(*ONE, **{"b.yaml": "port: 81\n"})[:4] == ["trying on a", "a passed", "trying on b", "b passed"]
         site.settles()

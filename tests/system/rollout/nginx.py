@@ -57,7 +57,7 @@ def test_wrong_port_stops_at_one_machine():
         try:
             lines = site.push(str(wrong), "--canary", "1", "-m", "a1b2c3 new backend port", status=6)
             assert [line for line in lines if "it never passed" not in line] == [  # an old worker may answer the first run
-                "trying on web/lb1", "web/lb1 failed: health ended with 22", "web/lb1 is back at index %d" % index,
+                "trying on web/lb1", "web/lb1 failed: health command exited with status 22", "web/lb1 is back at index %d" % index,
                 "Error:  the change failed on 1 machine; nothing was written"]
             assert m.node("/web/port")["modifiedIndex"] == index
             assert site.push(str(new), "--canary", "1", "-m", "d4e5f6 the right port")[:2] == ["trying on web/lb1", "web/lb1 passed"]

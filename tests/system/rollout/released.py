@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: slow
 """released.py [TEST...] - pull, rollout and push beside the programs and servers of earlier releases."""
+import re
 import sys
 
 from lib.cluster import Cluster
@@ -10,6 +11,7 @@ from lib.released_program import NEWEST, released_program
 from system.rollout.machines import HEALTH, LOCK, RENDER, TEMPLATED, Site, hold_lock
 
 RELEASED = "0.1c", "1.0.0", "1.1.0", NEWEST  # without trials, with them, without locks, and with them
+HEALTH_FAILS = "health (command exited with status|ended with) 1"  # the second is from releases up to 1.6.0
 
 
 def test_old_clients_beside_new_ones(old, *_):
@@ -83,13 +85,13 @@ def test_old_push_and_rollout_with_a_mixed_fleet(_, old, *_later):
         site.start("b", program=old)
         site.settles()
         lines = old_push("bad", "--canary-on", "a", status=6)
-        assert lines[:2] == ["trying on a", "a failed: health ended with 1"] and lines[2].startswith("a is back at index"), lines
+        assert lines[:2] == ["trying on a", "a failed: health command exited with status 1"] and lines[2].startswith("a is back at index"), lines
         site.settles()
         assert {"a passed", "b passed"} < set(old_push("81", "--canary", "2"))
         assert [line.split()[2] for line in old_rollout("--wait", str(PATIENCE_S))] == ["current"] * 2
         site.file("a", "sick").touch()
         site.shows("a", "unhealthy")
-        wait_for(lambda: "failed: " in (line := old_rollout(status=5)[0]) and "health ended with 1" in line, "it is no failure")
+        wait_for(lambda: "failed: " in (line := old_rollout(status=5)[0]) and "health command exited with status 1" in line, "it is no failure")
         site.file("a", "sick").unlink()
         site.settles()
         old_push("bad")
@@ -106,7 +108,7 @@ def test_the_newest_release_in_every_role(*released):
         for program, port in (None, "81"), (old, "82"):
             for name in "ab":
                 lines = site.ctl(*site.push_words("bad", "--canary-on", name), program=program, status=6).stdout.splitlines()
-                assert lines[:2] == ["trying on " + name, name + " failed: health ended with 1"], lines
+                assert lines[0] == "trying on " + name and re.fullmatch(name + " failed: " + HEALTH_FAILS, lines[1]), lines
                 site.settles()
             assert {"a passed", "b passed"} < set(site.ctl(*site.push_words(port, "--canary", "2"), program=program).stdout.splitlines())
             site.ctl("rollout", "--change", str(m.node("/web/port")["modifiedIndex"]), "--wait", str(PATIENCE_S), program=program)

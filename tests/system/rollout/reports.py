@@ -320,7 +320,7 @@ def test_states_of_a_real_machine():
         site.shows("m", "current")
         m.put("/web/port", "bad")
         wait_for(lambda: site.report("m").get("refused"), "the change is not refused")
-        assert rollout(site, "--wait", "1h")[0].startswith("m %s failed: health ended with 1" % index)
+        assert rollout(site, "--wait", "1h")[0].startswith("m %s failed: health command exited with status 1" % index)
         pull.terminate()
         pull.ended()
         assert " since " in site.shows("m", "gone") and site.report("m")["error"]

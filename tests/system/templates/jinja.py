@@ -175,7 +175,7 @@ def test_a_failed_trial_names_the_included_file_but_no_value(r):
         r.ctl("rollout", "--wait", "5m", "@/status")
         done = r.ctl("push", "--canary", "1", "--reports", "@/status", "part", "@/cfg/t/_part", status=6)
     said = done.stdout + done.stderr
-    assert "/cfg/t/a.j2:2: Jinja ended with 1" in said and "; the mistake is in _part:3" in said and "hunter2" not in said, said
+    assert "/cfg/t/a.j2:2: Jinja command exited with status 1" in said and "; the mistake is in _part:3" in said and "hunter2" not in said, said
 
 
 def test_an_error_names_template_and_line(r):

@@ -95,7 +95,7 @@ def test_nginx_with_jinja_age_and_an_account():
                 answers(b"lb2 2")
                 r.ctl("rollout", "--wait", "180", "/status/web")
                 push(r, {"nginx/site.conf.j2": SITE + "nonsense;"})
-                wait_for(lambda: "check ended with 1" in m.get("/status/web/lb2"), "no failed check")
+                wait_for(lambda: "check command exited with status 1" in m.get("/status/web/lb2"), "no failed check")
                 assert b"nonsense" not in content(r.home / "site/site.conf")
         assert content(r.home / "site/site.key") == key and (r.home / "site/site.key").stat().st_mode & 0o777 == 0o600
         forbidden = subprocess.run(machine + "--typed --format json --layer /cfg/test.yaml --optional /cfg/test.yaml /cfg/prod.yaml -".split(),

@@ -89,10 +89,10 @@ def test_faults_leave_the_files(r):
 def test_report_output_adds_the_last_line_of_a_template(r):
     r.store({"a.yaml": "a: 1", "t": "echo first >&2; echo last >&2; echo text; exit 3", "s.age": "x"})
     for options, error in [
-        ([], '"@/t": render ended with 3' + HINT), (["--report-output"], '"@/t": render ended with 3: last'),
-        (["--report-output", "--layer", "s=@/s.age", "--decrypt", "echo plain >&2; false"], '"@/s.age": decrypt ended with 1' + HINT),
+        ([], '"@/t": render command exited with status 3' + HINT), (["--report-output"], '"@/t": render command exited with status 3: last'),
+        (["--report-output", "--layer", "s=@/s.age", "--decrypt", "echo plain >&2; false"], '"@/s.age": decrypt command exited with status 1' + HINT),
     ]:
-        r.fails(6, error.replace("ended with", "command exited with status"), *SHELL, *options, "--report", "@/report", "--template", "@/t", "@/a.yaml")
+        r.fails(6, error, *SHELL, *options, "--report", "@/report", "--template", "@/t", "@/a.yaml")
         assert json.loads(r.member.get(r.key + "/report"))["error"].replace(r.key, "@") == error
 
 

@@ -69,7 +69,7 @@ def change_and_undo(company):
     before = reloads()
     company.lan.write("repo/prod.yaml", "site: {name: prod, port: 8088}\n")
     said = company.type("copse push --delete --canary 1 -m 'a wrong port' repo /cfg", CI, status=6)
-    assert "failed: health ended with 22" in said and "nothing was written" in said, said
+    assert "failed: health command exited with status 22" in said and "nothing was written" in said, said
     assert [name for name, n in reloads().items() if n != before[name]] == re.findall(r"trying on (\S+)", said), said
     company.lan.write("repo/prod.yaml", "site: {name: prod}\n")
 
