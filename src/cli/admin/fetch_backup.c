@@ -60,7 +60,7 @@ static int copy_lines(const struct session *s, struct http_reply *reply, int fd,
         more = http_read_line(reply, limit_ns > 0 ? limit_ns : now_ns + SILENCE_NS, &line, f) == 0;
         if (more && limit_ns > 0 && now_ns >= limit_ns) { /* reading fails only if it has to wait */
             buf_lit(&f->text, "--total-timeout has expired");
-            f->connection = true;
+            f->cause = FAIL_OUT_OF_TIME;
             more = false;
         }
         if (more) {

@@ -155,7 +155,8 @@ static enum exit_status send(struct session *s, struct import_plan *p, uint64_t 
     }
 
     enum exit_status status =
-        rc == 0 ? EXIT_FINE : session_fail(&f, f.connection ? EXIT_CONNECTION : EXIT_SERVER);
+        rc == 0 ? EXIT_FINE
+                : session_fail(&f, fail_is_unreached(&f) ? EXIT_CONNECTION : EXIT_SERVER);
 
     fail_fini(&f);
     return status;

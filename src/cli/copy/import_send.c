@@ -165,14 +165,12 @@ static bool accept_failed_deletion(struct sender *s, const struct plan_step *ste
     return true;
 }
 
-/* etcd 3.5 refuses each update of a directory, and only the text tells that from a timeout. Prints
- * the key, and returns true, if F is that refusal. */
+/* Prints the key, and returns true, if etcd 3.5 has refused to update the directory. */
 static bool note_refused_ttl(struct sender *s, const struct plan_step *step, const struct fail *f)
 {
     struct span key = plan_step_key(step);
 
-    if (step->action != PLAN_SET_DIR_TIME || f->code != V2_RAFT_INTERNAL ||
-        !span_contains(buf_as_span(&f->text), SPAN("Not a file")))
+    if (step->action != PLAN_SET_DIR_TIME || f->cause != FAIL_DIRECTORY_TTL)
         return false;
     s->counts->refused_ttls++;
     progress_line_clear(&s->progress);
@@ -200,7 +198,7 @@ static void fail_with(struct sender *s, const struct plan_step *step, int rc, st
     if (s->rc != 0)
         return;
     s->rc = rc;
-    s->fail->connection = f->connection;
+    s->fail->cause = f->cause;
     if (step->entry != NULL)
         buf_printf(&s->fail->text, "line %u: ", step->entry->line);
     else
@@ -373,7 +371,7 @@ static bool finish_batch(struct sender *s, struct http_exchange *exchange)
         count(s, batch->steps[i]);
         s->done++;
     }
-    if (exchange->rc != 0 && exchange->fail.sent) {
+    if (exchange->rc != 0 && fail_may_have_changed(&exchange->fail)) {
         fail_with(s, batch->steps[0], exchange->rc, &exchange->fail);
     } else if (status >= 500 && !refusal_is_own_503(&exchange->reply)) {
         int rc = reply_check(&exchange->reply, &exchange->fail);

@@ -178,7 +178,8 @@ enum exit_status history_run(struct session *s, const struct opts *o)
     if (response != NULL)
         show(s, o, response);
     else
-        status = session_fail(&f, is_write && f.sent ? EXIT_SERVER : session_status_of(&f));
+        status = session_fail(&f, is_write && fail_may_have_changed(&f) ? EXIT_SERVER
+                                                                        : session_status_of(&f));
     json_decref(response);
     fail_fini(&f);
     return status;

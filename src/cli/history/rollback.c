@@ -153,7 +153,7 @@ static json_t *apply(struct rollback *r)
         json_decref(response);
     }
     if (response == NULL) {
-        r->may_be_written = r->fail.sent || written + deleted > 0;
+        r->may_be_written = fail_may_have_changed(&r->fail) || written + deleted > 0;
         explain_failed_step(r);
         json_decref(changes);
         return NULL;

@@ -1,12 +1,12 @@
 /* get: prints a value, and can wait for it to exist. */
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
 #include "cli/keys/commands.h"
 #include "cli/keys/key_read.h"
 #include "client/common/advice.h"
+#include "client/common/backoff.h"
 #include "client/common/fetch_tree.h"
 #include "client/common/key_request.h"
 #include "client/common/print.h"
@@ -15,8 +15,6 @@
 
 /* `get --wait` reads again after this time: a member that is cut off never sends the key. */
 #define WATCH_ROUND_NS (5 * NS_PER_S)
-/* After a failure, it pauses for one to two times this long. */
-#define WAIT_PAUSE_MS 200
 
 /* The value as it is. A server that does not know raw sends JSON, and no tag. */
 static int take_value(struct http_reply *reply, struct fail *f)
@@ -116,6 +114,7 @@ static bool await_key(struct session *s, const struct opts *o, const char *key,
 {
     struct client *c = &s->client;
     struct fail f = {0};
+    struct backoff backoff = {0};
     uint64_t next_index = 0; /* stays during an outage, so that no write is missed */
     bool is_found = false, knows_members = false;
 
@@ -132,7 +131,7 @@ static bool await_key(struct session *s, const struct opts *o, const char *key,
             break;
         }
         if (f.text.len > 0 && client_has_time(c))
-            clock_sleep_ms(WAIT_PAUSE_MS + rand_u64() % WAIT_PAUSE_MS);
+            (void)backoff_pause(&backoff, c, c->limit_ns);
         client_stop_clock(c);
     }
     fail_fini(&f);

@@ -78,13 +78,13 @@ static int read_latest(struct session *s, const struct opts *o, const char *key,
 {
     int rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
 
-    if (f->cause == FAIL_SILENT && may_read_again(s, rc))
+    if (fail_is_unanswered(f) && may_read_again(s, rc))
         rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
     if (opts_get(o, "default")->set || !may_read_again(s, rc))
         return rc;
 
-    const char *why = f->cause == FAIL_SILENT ? "the members were too slow to confirm this"
-                                              : "no majority of the members has confirmed this";
+    const char *why = fail_is_unanswered(f) ? "the members were too slow to confirm this"
+                                            : "no majority of the members has confirmed this";
 
     rc = send_read(s, o, key, SPAN(""), READ_AS_ASKED, reply, f);
 

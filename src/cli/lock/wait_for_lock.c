@@ -2,8 +2,8 @@
 #include "cli/lock/wait_for_lock.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/num.h"
 #include "base/proto/v2.h"
+#include "client/common/backoff.h"
 #include "client/common/key_request.h"
 #include "client/common/preview.h"
 
@@ -11,7 +11,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define PAUSE_MS 500
 /* Then the lock is worth a try even without an event: the cluster may have lost its data. */
 #define TRY_AGAIN_NS (60 * (uint64_t)NS_PER_S)
 
@@ -22,6 +21,7 @@ struct waiting {
     bool examined, explained; /* the key that is in the way */
     uint64_t end_ns;          /* of clock_system's monotonic clock */
     int64_t ttl_ns;
+    struct backoff backoff;
 };
 
 static int64_t left_ns(const struct waiting *w)
@@ -32,13 +32,6 @@ static int64_t left_ns(const struct waiting *w)
 static bool is_over(const struct waiting *w)
 {
     return w->has_end && left_ns(w) <= 0;
-}
-
-static void pause_a_moment(const struct waiting *w)
-{
-    uint64_t ns = w->has_end ? num_excess(w->end_ns, clock_mono_ns(&clock_system)) : INT64_MAX;
-
-    clock_sleep_ms(num_min(PAUSE_MS, (ns + NS_PER_MS - 1) / NS_PER_MS));
 }
 
 /* Tells once that no server can be asked, if there is time to wait for one, and lets another one be
@@ -52,14 +45,14 @@ static void outlast(struct waiting *w, struct fail *f)
         fprintf(stderr, "Waiting for the cluster:  %.*s\n", (int)strcspn(why, "\n"), why);
     w->told = true;
     client_turn(c);
-    pause_a_moment(w);
+    (void)backoff_pause(&w->backoff, c, w->has_end ? w->end_ns : 0);
 }
 
 /* Finds all members, for renewals. False: no server answers. */
 static bool sync_members(struct waiting *w, struct fail *f)
 {
     if (!w->synced && !opts_flag(w->session->global, "no-sync"))
-        w->synced = client_sync(&w->session->client, f) == 0 || !f->connection || f->no_endpoints;
+        w->synced = client_sync(&w->session->client, f) == 0 || !fail_is_unreached(f);
     else
         w->synced = true;
     client_find_live(&w->session->client); /* now, so that it takes none of the lease's time */
@@ -134,15 +127,15 @@ static void wait_for_end(struct waiting *w, uint64_t index)
             if (strcmp(e.action, "set") == 0) /* replaces a lease */
                 explain_obstacle(w);
             event_reply_fini(&e);
-        } else if (f.final) {
-            /* The time limit. A member that is cut off never tells that the lock is free; the next
-             * one knows what has happened since. */
+        } else if (f.cause == FAIL_OUT_OF_TIME) {
+            /* A member that is cut off never tells that the lock is free; the next one knows what
+             * has happened since. */
             client_turn(c);
             gone = clock_mono_ns(&clock_system) >= again_ns;
             w->examined = !gone;
         } else {
             gone = true;
-            if (!empty && !f.begun && f.code != V2_EVENT_INDEX_CLEARED)
+            if (!empty && f.stage != FAIL_BEGUN && f.code != V2_EVENT_INDEX_CLEARED)
                 outlast(w, &f);
         }
         fail_fini(&f);
@@ -164,7 +157,7 @@ static bool is_fresh(const struct session *s, struct lease *l)
 
 static enum exit_status give_up(const struct waiting *w, int64_t wait_ns, const struct fail *f)
 {
-    if (f->text.len > 0 && (f->code == 0 || f->code == V2_NO_MEMORY))
+    if (f->text.len > 0 && fail_remedy(f) != REMEDY_NONE)
         return session_fail(f, EXIT_LOCK_BUSY);
     if (wait_ns > 0)
         fprintf(stderr, "Error:  the lock %s was not free within %.10g s\n", w->key,
@@ -199,15 +192,15 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
                 explain_obstacle(&w);
             announce(&w);
             wait_for_end(&w, f.index);
-        } else if ((f.code != 0 && f.code != V2_NO_MEMORY) || (f.final && !f.connection)) {
+        } else if (fail_remedy(&f) == REMEDY_NONE) {
             status = session_fail(&f, EXIT_SERVER);
         } else {
             outlast(&w, &f);
         }
         /* Even without waiting, a frozen member must not make a free lock look busy. */
     } while (status == EXIT_LOCK_BUSY &&
-             (!is_over(&w) ||
-              (wait_ns == 0 && f.sent && ++unanswered < s->client.endpoints.count)));
+             (!is_over(&w) || (wait_ns == 0 && fail_may_have_changed(&f) &&
+                               ++unanswered < s->client.endpoints.count)));
     if (status == EXIT_LOCK_BUSY)
         status = give_up(&w, wait_ns, &f);
     fail_fini(&f);

@@ -57,7 +57,7 @@ static int read_endpoints(struct session *s, struct fail *f)
 static bool shows_life(const struct http_exchange *x, bool is_local)
 {
     if (x->rc != 0)
-        return x->fail.certificate_refused;
+        return x->fail.cause == FAIL_TLS_REFUSED;
     return is_local || x->reply.status < 500;
 }
 

@@ -318,7 +318,7 @@ static enum exit_status remove_member(struct session *s, const char *id, struct 
         printf("Removed member %s from cluster\n", id);
         return EXIT_FINE;
     }
-    if (f->sent && fail_is_unanswered(f) && !session_is_etcdctl(s))
+    if (fail_may_have_changed(f) && fail_is_unanswered(f) && !session_is_etcdctl(s))
         buf_lit(&f->text, "\nKeep the member running until it exits: its vote may be needed.");
     fprintf(stderr, "Received an error trying to remove member %s: ", id);
     return session_fail_bare(f);

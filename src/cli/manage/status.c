@@ -127,7 +127,7 @@ enum exit_status status_run(struct session *s, const struct opts *o)
 
     result = json_is_true(json_object_get(status, "healthy")) ? EXIT_FINE : EXIT_UNHEALTHY;
     if (status == NULL)
-        result = session_fail(&f, f.connection ? EXIT_CONNECTION : EXIT_SERVER);
+        result = session_fail(&f, session_status_of(&f));
     else if (session_wants_json(s))
         print_json(status);
     else

@@ -43,7 +43,7 @@ static void take_response(struct http_exchange *x, struct fail *f)
     if (r->http_status == 404)
         buf_lit(&f->text, ": it is etcd, or a copse that is too old. Use cluster-health");
     if (r->http_status < 500) /* otherwise it is a proxy that reaches no member */
-        f->connection = false;
+        f->cause = FAIL_REFUSED;
 }
 
 static void ask_all(const struct session *s, struct client *c, struct response *responses,
@@ -62,7 +62,7 @@ static void ask_all(const struct session *s, struct client *c, struct response *
         client_begin(c, &c->endpoints.items[i], &request, calls, x);
     }
     buf_lit(&f->text, "no member reported its status");
-    f->connection = true;
+    f->cause = FAIL_UNREACHABLE;
     for (struct http_exchange *x; (x = http_many_wait(calls)) != NULL;) {
         take_response(x, f);
         if (x->fail.cause != FAIL_SILENT) /* that advice is to run this command */

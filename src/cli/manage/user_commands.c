@@ -151,7 +151,8 @@ static int create_user(struct session *s, const char *name, const char *password
     rc = account_ask_with(s, "PUT", "users", name, is_random ? RANDOM : NULL, &body, CHANGED, NULL,
                           f);
     if (rc != 0 && role->len > 0 &&
-        (f->sent || account_ask(s, "DELETE", "roles", name, NULL, CHANGED, NULL, &cleanup) != 0))
+        (fail_may_have_changed(f) ||
+         account_ask(s, "DELETE", "roles", name, NULL, CHANGED, NULL, &cleanup) != 0))
         buf_printf(&f->text, "\nThe role %s was created.", name);
     fail_fini(&cleanup);
     buf_fini(&body);

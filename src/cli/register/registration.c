@@ -7,8 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RETRY_NS ((uint64_t)NS_PER_S)
-#define FDS_MAX  4
+/* The longest pause between two attempts. A whole fleet may be retrying, but its services cannot be
+ * found until it has succeeded. */
+#define RETRY_MAX_MS 1000
+#define FDS_MAX      4
 
 static int first_line_bytes(struct buf *text)
 {
@@ -41,6 +43,13 @@ static void tell_registered(struct registration *r)
     fprintf(stderr, "%s is registered\n", r->key);
     r->told = OBSTACLE_NONE;
     r->has_worked = true;
+    r->backoff.last_ms = 0;
+}
+
+static void postpone(struct registration *r)
+{
+    r->backoff.max_ms = RETRY_MAX_MS;
+    r->retry_ns = lease_clock_ns() + backoff_next_ms(&r->backoff) * NS_PER_MS;
 }
 
 static void retry_later(struct registration *r, enum registration_obstacle obstacle, struct fail *f)
@@ -49,7 +58,7 @@ static void retry_later(struct registration *r, enum registration_obstacle obsta
     tell_obstacle(r, obstacle, f->code, &f->text);
     if (obstacle == OBSTACLE_CLUSTER)
         client_turn(&r->session->client);
-    r->retry_ns = lease_clock_ns() + RETRY_NS;
+    postpone(r);
 }
 
 static void forget(struct registration *r)
@@ -165,20 +174,12 @@ static void meet_existing_key(struct registration *r, struct fail *f)
     } else if (f->code == V2_NOT_A_LEASE) {
         retry_later(r, OBSTACLE_OTHER_KEY, f);
     } else if (f->code == V2_KEY_NOT_FOUND) { /* it has just gone */
-        r->retry_ns = lease_clock_ns() + RETRY_NS;
+        postpone(r);
     } else if (f->code == V2_UNAUTHORIZED) {
         retry_later(r, OBSTACLE_UNREADABLE_KEY, f);
     } else {
         retry_later(r, OBSTACLE_CLUSTER, f);
     }
-}
-
-/* Whether waiting cannot help, as with a wrong password or a server without leases. */
-static bool is_refusal(const struct fail *f)
-{
-    if (f->code == 0)
-        return f->final && !f->connection;
-    return f->code != V2_NO_MEMORY && f->code != V2_NOT_SUPPORTED;
 }
 
 static enum exit_status add_key(struct registration *r, struct fail *f)
@@ -194,7 +195,7 @@ static enum exit_status add_key(struct registration *r, struct fail *f)
         tell_registered(r);
     } else if (f->code == V2_NODE_EXIST) {
         meet_existing_key(r, f);
-    } else if (is_refusal(f) && !r->has_worked) {
+    } else if (fail_remedy(f) == REMEDY_NONE && !r->has_worked) {
         forget(r);
         if (s->client.lacks.len == 0) /* a missing right is explained at the exit */
             buf_span(&f->text, buf_as_span(&f->lack));

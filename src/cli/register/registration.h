@@ -7,6 +7,7 @@
  * once. */
 #pragma once
 
+#include "client/common/backoff.h"
 #include "client/lease/lease.h"
 
 struct registration {
@@ -17,6 +18,7 @@ struct registration {
     enum { REGISTRATION_UNKNOWN, REGISTRATION_ABSENT, REGISTRATION_HELD } state;
     struct lease lease; /* while it is held */
     uint64_t retry_ns;  /* of lease_clock_ns: no attempt to add or remove the key before */
+    struct backoff backoff;
     bool knows_members, has_worked;
     enum registration_obstacle {
         OBSTACLE_NONE,

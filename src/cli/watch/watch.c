@@ -2,7 +2,6 @@
 #include "cli/watch/watch.h"
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/index_gap.h"
 #include "base/proto/limits.h"
@@ -11,22 +10,20 @@
 #include "cli/watch/commands.h"
 #include "cli/watch/directory_check.h"
 #include "client/common/advice.h"
+#include "client/common/backoff.h"
 #include "client/common/fetch_tree.h"
 #include "client/common/key_request.h"
 #include "client/common/print.h"
 
 #include <stdio.h>
 
-/* Pause before the next attempt: twice as long each time, between these. */
-#define PAUSE_MIN_MS 100
-#define PAUSE_MAX_MS 5000
-
 /* What an outage has seen so far. */
 struct outage {
-    unsigned pause_ms;
+    struct backoff backoff;
     size_t cuts;
     bool told;
     bool lacks_index; /* no member has caught up since its start, so none has named an index */
+    bool is_refused;  /* the member holds no watch: it is of an old version, or excluded */
 };
 
 uint64_t wait_first_index(int64_t after_index)
@@ -231,37 +228,31 @@ static int await_index(struct session *s, struct waiter *w, struct outage *o, st
     if (rc == 0 && reply.status == 200 && num_u64(buf_as_span(&reply.etcd_index), &index))
         w->next_index = index + 1;
     if ((clock_mono_ns(&clock_system) - began_ns) / NS_PER_S >= LIMIT_WATCH_LEADERLESS_S / 2)
-        o->pause_ms = PAUSE_MIN_MS;
-    else if (f->index == 0) /* the member holds no watch: it is of an old version, or excluded */
-        f->no_leader = false;
+        o->backoff.last_ms = 0;
+    else
+        o->is_refused = rc != 0 && f->index == 0;
     o->lacks_index = false;
     http_reply_fini(&reply);
     key_request_fini(&r);
     return rc;
 }
 
-/* Half of the pause is by chance: clients of a server that comes back are not to come at once. */
-static void pause_before_next(const struct client *c, struct outage *o)
+static bool awaits_leader(const struct outage *o, const struct fail *f)
 {
-    unsigned half = o->pause_ms / 2;
-    uint64_t left_ns =
-        c->limit_ns > 0 ? num_excess(c->limit_ns, clock_mono_ns(&clock_system)) : UINT64_MAX;
-
-    clock_sleep_ms(num_min(half + rand_u64() % (half + 1), left_ns / NS_PER_MS + 1));
-    o->pause_ms = o->pause_ms * 2 < PAUSE_MAX_MS ? o->pause_ms * 2 : PAUSE_MAX_MS;
+    return fail_has(f, FAIL_NO_LEADER) && !o->is_refused;
 }
 
 /* Whether to retry after a failure of the network, or a refusal for lack of a leader. */
 static bool outlast(const struct session *s, const struct waiter *w, struct outage *o,
                     const struct fail *f)
 {
-    if (f->begun && !w->forever)
+    if (f->stage == FAIL_BEGUN && !w->forever)
         return ++o->cuts < s->client.endpoints.count;
-    if (!f->no_leader && !(w->forever && (w->connected || o->told)))
+    if (!awaits_leader(o, f) && !(w->forever && (w->connected || o->told)))
         return false;
-    o->lacks_index = f->no_leader && w->next_index == 0;
-    if (f->begun) {
-        o->pause_ms = PAUSE_MIN_MS;
+    o->lacks_index = awaits_leader(o, f) && w->next_index == 0;
+    if (f->stage == FAIL_BEGUN) {
+        o->backoff.last_ms = 0;
         o->told = false;
     } else if (!o->told) {
         fflush(stdout);
@@ -271,7 +262,7 @@ static bool outlast(const struct session *s, const struct waiter *w, struct outa
             fputc('\n', stderr);
         o->told = true;
     }
-    pause_before_next(&s->client, o);
+    (void)backoff_pause(&o->backoff, &s->client, s->client.limit_ns);
     return client_has_time(&s->client);
 }
 
@@ -287,18 +278,22 @@ static bool has_waited_to_the_end(const struct session *s, const struct waiter *
 {
     if (client_has_time(&s->client))
         return false;
-    return w->forever && !w->classic ? w->stream.open : f->begun || (f->sent && !o->told);
+    if (w->forever && !w->classic)
+        return w->stream.open;
+    return f->stage == FAIL_BEGUN || (fail_may_have_changed(f) && !o->told);
 }
 
 enum exit_status wait_next(struct session *s, struct waiter *w, struct event_reply *out)
 {
-    struct outage outage = {.pause_ms = PAUSE_MIN_MS};
+    struct outage outage = {.backoff.max_ms = BACKOFF_FLEET_MAX_MS};
     struct fail f = {0};
     enum exit_status status = EXIT_FINE;
 
     if (!client_has_time(&s->client))
         return EXIT_NO_CHANGE;
     for (;;) {
+        outage.is_refused = false;
+
         bool empty = false;
         int rc = outage.lacks_index ? await_index(s, w, &outage, &f) : 0;
 
@@ -317,7 +312,7 @@ enum exit_status wait_next(struct session *s, struct waiter *w, struct event_rep
             status = EXIT_NO_CHANGE;
             break;
         }
-        if (f.begun || (f.no_leader && w->next_index == 0))
+        if (f.stage == FAIL_BEGUN || (awaits_leader(&outage, &f) && w->next_index == 0))
             note_begin(w, f.index);
         if (is_history_lost(w, &f)) {
             fprintf(stderr, "Warning: changes of %s from index %llu to %llu are no longer known\n",

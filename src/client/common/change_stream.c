@@ -104,7 +104,7 @@ static enum line_kind kind_of(const struct event_reply *e)
     return strcmp(e->action, "get") == 0 ? LINE_STATE : LINE_CHANGE;
 }
 
-/* Sets F->begun if the connection is lost. */
+/* Fails at FAIL_BEGUN if the connection is lost. */
 static int read_line(const struct client *client, struct change_stream *c, struct span *line,
                      struct fail *f)
 {
@@ -119,8 +119,9 @@ static int read_line(const struct client *client, struct change_stream *c, struc
 
         uint64_t now_ns = clock_mono_ns(&clock_system);
 
-        f->begun = f->cause != FAIL_SILENT || now_ns >= c->reply.heard_ns + silence_ns;
-        if (f->begun || now_ns >= end_ns)
+        if (f->cause != FAIL_OUT_OF_TIME || now_ns >= c->reply.heard_ns + silence_ns)
+            f->stage = FAIL_BEGUN;
+        if (f->stage == FAIL_BEGUN || now_ns >= end_ns)
             return rc;
         fail_clear(f);
     }
@@ -140,7 +141,7 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
     int rc = is_polled ? polled_changes_next(s, &c->polled, &out->event, f)
                        : read_line(&s->client, c, &line, f);
 
-    if (!is_polled && rc != 0 && !f->begun)
+    if (!is_polled && rc != 0 && f->stage != FAIL_BEGUN)
         return rc;
     if (!is_polled && rc == 0)
         rc = reply_line(line, &out->event, f);
@@ -151,11 +152,12 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
     /* Another member may have a leader, and the next request may have the right password. */
     if (f->code == V2_RAFT_INTERNAL ||
         (f->code == V2_UNAUTHORIZED && client_reload_password(&s->client))) {
-        f->begun = true;
+        f->cause = FAIL_CUT;
+        f->stage = FAIL_BEGUN;
         f->code = 0;
     }
     f->index = c->index;
-    if (f->begun && (is_polled || s->client.pinned == c->endpoint))
+    if (f->stage == FAIL_BEGUN && (is_polled || s->client.pinned == c->endpoint))
         client_turn(&s->client);
     change_stream_close(s, c);
     return rc;

@@ -40,7 +40,7 @@ int change_stream_ask(struct client *client, struct client_request request,
 /* Opens it without such a route: with one request for each change. */
 int change_stream_poll(struct session *s, struct change_stream *c, const char *key, bool tree,
                        uint64_t since, struct fail *f) CP_MUST_CHECK;
-/* Waits for the next line. ERR_NET with F.begun: the connection is lost; else an error of the
+/* Waits for the next line. ERR_NET at FAIL_BEGUN: the connection is lost; else an error of the
  * server. The stream is closed then. It stays open if only the deadline has passed, or the wait was
  * woken. */
 int change_stream_next(struct session *s, struct change_stream *c, struct change_line *out,

@@ -201,7 +201,7 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
         buf_span(&url, buf_as_span(&out->location));
         if (c->wants_https && endpoints_is_https(to->root) && !endpoints_is_https(buf_cstr(&url))) {
             buf_printf(&f->text, "client: %s redirects to a URL that is not https", to->text);
-            f->final = is_change(r);
+            f->cause = is_change(r) ? FAIL_REFUSED : FAIL_OTHER;
             rc = ERR_NET;
             break;
         }
@@ -213,9 +213,9 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
 /* Whether the server had taken the waiting request when the connection broke. */
 static bool is_begun(const struct client_request *r, const struct http_reply *reply, struct fail *f)
 {
-    f->begun = r->wait && reply->status == 200 && reply->etcd_index.len > 0 &&
-               num_u64(buf_as_span(&reply->etcd_index), &f->index);
-    return f->begun;
+    if (r->wait && reply->status == 200 && num_u64(buf_as_span(&reply->etcd_index), &f->index))
+        f->stage = FAIL_BEGUN;
+    return f->stage == FAIL_BEGUN;
 }
 
 /* A header such as `299 copse "words"`. */
@@ -234,11 +234,7 @@ static void add_failure(const struct client *c, const struct endpoint *to, struc
     const char *cause = buf_cstr(&one->text), *slashes = strstr(to->root, "//");
 
     buf_printf(&all->text, "; error #%zu: %s", number, cause);
-    all->connection = all->connection && one->connection;
-    all->no_leader = all->no_leader || one->no_leader;
-    all->index = num_max(all->index, one->index);
-    if (!fail_is_unanswered(one) && all->cause != FAIL_BUSY)
-        all->cause = one->cause;
+    fail_merge(all, one);
     if (c->is_etcdctl) { /* quirk: each cause is printed twice */
         buf_char(&all->text, '\n');
         buf_printf(&all->detail, "error #%zu: %s\n", number, cause);
@@ -274,7 +270,7 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
         rc = follow(c, to, r, out, f);
     if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))
         rc = follow(c, to, r, out, f);
-    if (!f->final && client_check_cluster(c, to->text, out, f) != 0)
+    if (fail_remedy(f) == REMEDY_MEMBER && client_check_cluster(c, to->text, out, f) != 0)
         return ERR_NET;
     return rc != 0 ? rc : refusal_of_member(to->text, out, c->is_etcdctl, f);
 }
@@ -303,14 +299,14 @@ static int take_response(struct client *c, const struct http_reply *reply, struc
 static bool deserves_new_connection(const struct client *c, const struct client_request *r,
                                     const struct fail *f)
 {
-    return f->stale && !is_change(r) && (c->is_lasting || c->is_patient || r->wait);
+    return f->cause == FAIL_STALE && !is_change(r) && (c->is_lasting || c->is_patient || r->wait);
 }
 
 /* Sets `pause_ms` if a server wants the request again after that time. */
 static int ask_in_turn(struct client *c, const struct client_request *r, struct http_reply *out,
                        uint64_t *pause_ms, struct fail *f)
 {
-    struct fail all = {.connection = true, .cause = FAIL_SILENT};
+    struct fail all = {.cause = FAIL_UNREACHABLE};
     size_t count = c->endpoints.count, turns = count, failures = 0;
 
     buf_lit(&all.text, "client: etcd cluster is unavailable or misconfigured");
@@ -337,13 +333,13 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
             continue;
         }
 
-        bool uncertain = is_change(r) && f->sent;
+        bool uncertain = is_change(r) && fail_may_have_changed(f);
 
         if (uncertain)
             buf_lit(&f->text, UNCERTAIN);
         if (uncertain && c->is_lasting && fail_is_unanswered(f))
             c->pinned = (at + 1) % count;
-        if (uncertain || f->final || (r->bare_failure && i + 1 == turns)) {
+        if (uncertain || fail_remedy(f) != REMEDY_MEMBER || (r->bare_failure && i + 1 == turns)) {
             (void)is_begun(r, out, f);
             fail_fini(&all);
             return ERR_NET;
@@ -383,7 +379,8 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
     for (unsigned pauses = 0;; pauses++) {
         uint64_t pause_ms = 0;
         int rc = ask_in_turn(c, r, out, &pause_ms, f);
-        bool can_repeat = !(is_change(r) && f->sent) && !f->final && !f->begun;
+        bool can_repeat = fail_remedy(f) == REMEDY_MEMBER && f->stage != FAIL_BEGUN &&
+                          !(is_change(r) && fail_may_have_changed(f));
 
         if (pause_ms == 0 || !can_repeat || pauses == REFUSAL_PAUSES_MAX ||
             clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= client_deadline_ns(c))

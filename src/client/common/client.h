@@ -47,7 +47,7 @@ struct client_request {
     const char *content_type; /* of the body */
     bool bare_failure;        /* a failure is told without saying that the cluster is unavailable */
     bool wait;  /* the answer may take for ever: no time limit while the server lives. Cut after its
-                   head was there, it fails with BEGUN: who waits knows best from where to go on */
+                   head was there, it fails at FAIL_BEGUN: the caller knows from where to go on */
     bool lines; /* see http_call */
     bool prompt; /* its head must come in time, even if it waits */
     bool renews; /* a lease, which must not wait for client_find_live */

@@ -1,10 +1,9 @@
 /* Names the cause of failures for which etcdctl's words mislead: see client.h. */
 #include "client/common/client.h"
 
-#include "client/common/refusal.h"
+#include "client/httpc/http_cause.h"
 
-static const char *const tls_advice[] = {
-    [FAIL_TLS_FINE] = NULL,
+static const char *const advice[FAIL_CAUSES] = {
     [FAIL_TLS_UNKNOWN_CA] =
         "The client does not trust the server's certificate. Give the file of its certificate "
         "authority (CA) with --ca-file or COPSE_CLIENT_CA_FILE.",
@@ -12,21 +11,24 @@ static const char *const tls_advice[] = {
     [FAIL_TLS_OUT_OF_DATE] = "Check this machine's clock. If it is correct, renew the certificate.",
     [FAIL_TLS_HANDSHAKE] = "The TLS handshake failed. If the server does not use TLS, write "
                            "http:// in --endpoints or COPSE_ENDPOINTS.",
+    [FAIL_TLS_REFUSED] = "The server wants a client certificate that it trusts. Give one with "
+                         "--cert-file and --key-file.",
+    [FAIL_WANTS_HTTPS] = "This port uses TLS. Write https:// in --endpoints or COPSE_ENDPOINTS.",
+    [FAIL_CROWDED] = "The server has reached its limit of connections. Close some clients, or "
+                     "raise its --max-connections.",
 };
 
 static const char *advice_for(const struct client *c, const struct client_request *r,
                               const struct http_reply *reply, const struct fail *f)
 {
-    if (refusal_wants_https(reply))
-        return "This port uses TLS. Write https:// in --endpoints or COPSE_ENDPOINTS.";
-    if (refusal_is_crowded(reply))
-        return "The server has reached its limit of connections. Close some clients, or raise its "
-               "--max-connections.";
-    if (f->certificate_refused)
-        return "The server wants a client certificate that it trusts. Give one with --cert-file "
-               "and --key-file.";
-    if (f->cause != FAIL_SILENT || !f->sent || r->wait || reply->status != 0)
-        return tls_advice[f->tls];
+    const char *of_response = advice[http_cause_of_response(reply)];
+    bool is_late =
+        f->cause == FAIL_SILENT || f->cause == FAIL_STALE || f->cause == FAIL_OUT_OF_TIME;
+
+    if (of_response != NULL)
+        return of_response;
+    if (!is_late || f->stage == FAIL_UNSENT || r->wait || reply->status != 0)
+        return advice[f->cause];
     if (c->condition == HTTP_SICK)
         return "The member has no leader, or cannot store writes. A majority of the members must "
                "be up; `copse status` shows what is wrong.";

@@ -30,8 +30,11 @@ int client_check_cluster(struct client *c, const char *endpoint, struct http_rep
     fail_clear(f);
     buf_printf(&f->text, "client: %s belongs to the cluster %" PRIx64 ", not to %" PRIx64, endpoint,
                id, c->cluster.id);
-    f->sent = !refusal_is_own_503(reply); /* etcd and copse 1.2.0 do not refuse the request */
-    f->connection = true;                 /* no server of our cluster was reached */
+    f->cause = FAIL_UNREACHABLE;
+    if (!refusal_is_own_503(reply)) { /* etcd and copse 1.2.0 do not refuse the request */
+        f->cause = FAIL_OTHER_CLUSTER;
+        f->stage = FAIL_SENT;
+    }
     if (!c->has_warned_of_cluster)
         fprintf(stderr,
                 "Warning: %s belongs to another cluster, and is skipped. See what `copse status` "

@@ -105,7 +105,7 @@ int client_sync(struct client *c, struct fail *f)
     }
     if (rc == 0 && found.count == 0) {
         buf_lit(&f->text, "client: no endpoints available");
-        f->no_endpoints = true;
+        f->cause = FAIL_NO_ENDPOINTS;
         rc = ERR_NET;
     }
     endpoints_shuffle(&found);

@@ -1,14 +1,10 @@
-/* What the HTTP status of a response means for the next attempt, whatever the route. */
+/* Turns a response that means the same for every route into a failure, with words for people. */
 #pragma once
 
 #include "client/httpc/http.h"
 
 #define REFUSAL_PAUSES_MAX 30 /* of one request */
 
-/* Whether the member has too many connections. */
-bool refusal_is_crowded(const struct http_reply *reply);
-/* Whether plain HTTP was sent to a TLS port. */
-bool refusal_wants_https(const struct http_reply *reply);
 /* Whether REPLY is a 503 from a member or proxy of copse or etcd. They send it before they do
  * anything. Other proxies also send 503 for a request that they have passed on. */
 bool refusal_is_own_503(const struct http_reply *reply);

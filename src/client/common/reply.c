@@ -7,6 +7,7 @@
 #include "base/proto/v2.h"
 #include "base/text_quote.h"
 #include "client/common/preview.h"
+#include "client/httpc/http_cause.h"
 #include "client/tree/listing.h"
 
 #include <errno.h>
@@ -124,10 +125,7 @@ static int explain(const json_t *root, struct fail *f)
     buf_printf(&f->text, " [%llu]", (unsigned long long)f->index);
     buf_clear(&f->reason);
     buf_span(&f->reason, cause);
-    if (f->code == V2_INVALID_FIELD && strstr(cause.ptr, "unknown field \"") != NULL)
-        f->cause = FAIL_TOO_OLD;
-    else if (span_starts(cause, SPAN(REPLY_TOO_MANY)))
-        f->cause = FAIL_BUSY;
+    f->cause = http_cause_of_error(f->code, cause);
     return ERR_NET;
 }
 
@@ -152,7 +150,7 @@ bool reply_lacks_route(const struct http_reply *r)
     return r->status == 404 && !span_starts(buf_as_span(&r->body), SPAN("{"));
 }
 
-/* Appends the header X-Copse-Lacks in words. They go into the reports of pull, so they stay. */
+/* Appends the header X-Copse-Lacks in words. */
 static void add_lack(struct buf *out, struct span lacks)
 {
     struct span right = span_cut(&lacks, ' '), bad;

@@ -10,11 +10,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* How the reason begins for which a server refuses a request that may work a moment later. */
-#define REPLY_TOO_MANY "etcdserver: too many requests"
-/* The same, if a large value does not fit into the memory that is free. */
-#define REPLY_NO_FREE_MEMORY REPLY_TOO_MANY " for the free memory"
-
 /* Gives the value in *ROOT (json_decref), or ERR_MALFORMED with Go's message in F. */
 int reply_json(const struct http_reply *r, json_t **root, struct fail *f) CP_MUST_CHECK;
 /* ERR_NET, with the `message` member of the body in F, or why it cannot be read. */

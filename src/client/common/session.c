@@ -201,13 +201,13 @@ static enum exit_status sync_endpoints(struct session *s)
     enum exit_status status = EXIT_FINE;
     int rc = sync_in_time(s, &f);
 
-    if (rc != 0 && f.no_endpoints) {
+    if (rc != 0 && f.cause == FAIL_NO_ENDPOINTS) {
         print_endpoints(s,
                         "etcd cluster has no published client endpoints.\n"
                         "Try '--no-sync' if you want to access non-published client endpoints",
                         ".");
         status = session_fail(&f, EXIT_SERVER);
-    } else if (rc != 0 && f.connection) {
+    } else if (rc != 0 && fail_is_unreached(&f)) {
         status = session_fail(&f, EXIT_CONNECTION);
     } else if (s->client.debug) {
         print_endpoints(s, "got endpoints", " after sync");
@@ -304,9 +304,10 @@ int session_find_members(struct session *s, struct fail *f)
 
     fail_clear(f);
     if (c->endpoints.count == 0) {
-        f->connection = read_endpoints(s, &f->text) != 0;
-        if (f->connection)
+        if (read_endpoints(s, &f->text) != 0) {
+            f->cause = FAIL_UNREACHABLE;
             return ERR_NET;
+        }
         take_given_endpoints(c);
     }
     if (opts_flag(s->global, "no-sync"))
@@ -316,8 +317,9 @@ int session_find_members(struct session *s, struct fail *f)
 
     if (rc == 0)
         rc = sync_in_time(s, f);
-    if (f->final && client_has_time(c)) /* only this step is out of time: others were not asked */
-        f->connection = false;
+    /* If only this step is out of time, other endpoints have not been asked. */
+    if (f->cause == FAIL_OUT_OF_TIME && client_has_time(c))
+        f->cause = FAIL_SILENT;
     if (rc == 0 && c->debug)
         print_endpoints(s, "got endpoints", " after sync");
     return rc;
@@ -334,7 +336,7 @@ enum exit_status session_open_with_fallback(struct session *s)
     struct fail f = {0};
     enum exit_status status = session_open(s, false);
 
-    if (status == EXIT_FINE && session_find_members(s, &f) != 0 && f.connection)
+    if (status == EXIT_FINE && session_find_members(s, &f) != 0 && fail_is_unreached(&f))
         status = session_fail(&f, EXIT_CONNECTION);
     fail_fini(&f);
     return status;

@@ -43,7 +43,7 @@ enum exit_status session_open_lasting(struct session *s) CP_MUST_CHECK;
 void session_copy(const struct session *s, struct session *out);
 /* Calls client_sync, unless --no-sync was given. The given endpoints stay, after the members: an
  * advertised URL may be out of reach, and a name or a proxy outlives the addresses of all members.
- * After a failure the known endpoints remain, and are worth trying unless F->connection is set. */
+ * After a failure the known endpoints remain, and are worth trying unless fail_is_unreached. */
 int session_find_members(struct session *s, struct fail *f) CP_MUST_CHECK;
 /* Calls client_follow_members, unless --no-sync was given. */
 void session_follow_members(struct session *s);

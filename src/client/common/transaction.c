@@ -38,6 +38,7 @@ int transaction_post(struct client *c, const json_t *body, struct http_reply *re
     free(text);
     if (rc == 0 && reply_lacks_route(reply)) {
         buf_lit(&f->text, "the server has no transactions: it is etcd, or a copse that is too old");
+        f->cause = FAIL_TOO_OLD;
         rc = ERR_NET;
     }
     return rc;

@@ -1,4 +1,5 @@
-/* fail: why a request failed, worded as etcdctl does. Code never tests the text. */
+/* fail: why a request failed. The text is for people, and is worded as etcdctl does. Code tests the
+ * cause or the error code, or asks the table in fail.c what follows from the cause. */
 #pragma once
 
 #include "base/buf.h"
@@ -7,50 +8,87 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* For what has no error code of the API. */
 enum fail_cause {
-    FAIL_OTHER,
-    FAIL_SILENT,  /* no response in time, from any endpoint */
-    FAIL_BUSY,    /* a server has too many requests just now */
-    FAIL_TOO_OLD, /* the server lacks a route or a field of the request */
-    FAIL_WOKEN,   /* by the descriptor of http_wake_on */
-};
+    FAIL_OTHER, /* such as a response that cannot be read */
 
-/* Why the client has not got a TLS connection that it trusts. */
-enum fail_tls {
-    FAIL_TLS_FINE,
+    /* No response has come. */
+    FAIL_UNREACHABLE, /* no connection to a server of our cluster could be made in time */
+    FAIL_RESET,       /* reading from the connection has failed */
+    FAIL_CUT,         /* the connection was closed before the end of the response */
+    FAIL_SILENT,      /* the server has not responded in time */
+    FAIL_STALE,       /* a reused connection has stayed silent; a new one may work */
+    FAIL_OUT_OF_TIME, /* the time limit of the command has ended the request */
+    FAIL_WOKEN,       /* the descriptor of http_wake_on has ended the request */
     FAIL_TLS_UNKNOWN_CA,
     FAIL_TLS_OTHER_NAME,
     FAIL_TLS_OUT_OF_DATE,
     FAIL_TLS_HANDSHAKE,
+    FAIL_TLS_REFUSED, /* the server wants a client certificate, or another one */
+
+    /* This endpoint cannot serve the request. */
+    FAIL_OTHER_CLUSTER, /* it belongs to another cluster, and has not refused the request */
+    FAIL_WANTS_HTTPS,
+    FAIL_NO_ENDPOINTS,  /* it knows no client URL of any member */
+    FAIL_CROWDED,       /* it has too many connections */
+    FAIL_BUSY,          /* it has too many requests just now */
+    FAIL_BUSY_MEMORY,   /* the same, because a large value does not fit into its free memory */
+    FAIL_UNAVAILABLE,   /* it has refused the request for another reason of its own */
+    FAIL_NO_LEADER,     /* it has no leader, or has waited in vain for a majority */
+    FAIL_DIRECTORY_TTL, /* etcd 3.5 reports an internal error for each update of a directory */
+    FAIL_SERVER_ERROR,  /* any other HTTP 5xx, as from a gateway */
+
+    /* All endpoints would say the same. */
+    FAIL_NO_MEMORY,     /* error 606 */
+    FAIL_NOT_SUPPORTED, /* error 601: a member has yet to be upgraded or started */
+    FAIL_TOO_OLD,       /* the server lacks a route or a field of the request */
+    FAIL_LONG_URL,
+    FAIL_GATEWAY_REFUSED,
+    FAIL_REFUSED, /* any other refusal, such as most error codes of the API */
+
+    FAIL_CAUSES
+};
+
+/* What may make the request succeed. */
+enum fail_remedy {
+    REMEDY_MEMBER, /* another member, or a pause if all have failed */
+    REMEDY_PAUSE,  /* only a later attempt */
+    REMEDY_NONE,
+};
+
+/* How far the request got. It is FAIL_UNSENT after all endpoints have failed in turn. */
+enum fail_stage {
+    FAIL_UNSENT,
+    FAIL_SENT,  /* a server may have all of it */
+    FAIL_BEGUN, /* a server has accepted the wait; `index` is that of the response's head */
 };
 
 struct fail {
-    struct buf text; /* the error as one message; may hold line ends */
-    struct buf
-        detail;      /* printed behind it by key commands when every endpoint failed; else empty */
     enum fail_cause cause;
-    enum fail_tls tls;
-    bool connection; /* no server was reached, or the connection broke, or time ran out */
-    bool sent;       /* the server may have carried out the request, or may still do so */
-    bool final;      /* no other endpoint can do better, or there is no time left for it */
-    bool stale;      /* a reused connection stayed silent; a new one may work */
-    bool certificate_refused; /* the server wants a client certificate, or another one */
-    bool no_endpoints; /* the cluster publishes none */
-    bool begun;        /* a waiting request was accepted, then cut; index is that of its head */
-    bool no_leader;    /* a member refused for lack of a leader; index is the highest one named */
-    int code;          /* of an answer of the key API, 0 otherwise */
-    uint64_t index;    /* the index such an answer names, or of BEGUN */
-    size_t index_at;   /* where that index begins in the text; 0: it is not there */
-    struct buf reason; /* the `cause` of such an answer; see also reply_names_condition */
-    struct buf lack;   /* names a missing right, after the text in a log line; or empty */
+    enum fail_stage stage;
+    uint64_t further_causes; /* a bit for each; see fail_has */
+    int code;                /* of an error of the key API, 0 otherwise */
+    uint64_t index;          /* that the error names; the highest one for FAIL_NO_LEADER */
+    struct buf text;         /* the error as one message; may hold line ends */
+    size_t index_at;         /* where the index begins in the text; 0: it is not there */
+    struct buf detail;       /* printed after the text when every endpoint failed; else empty */
+    struct buf reason;       /* the `cause` of an error of the API; see reply_names_condition */
+    struct buf lack;         /* names a missing right, after the text in a log line; or empty */
 };
 
-/* Whether no server has responded at all. */
-static inline bool fail_is_unanswered(const struct fail *f)
-{
-    return f->connection || f->cause == FAIL_SILENT;
-}
+enum fail_remedy fail_remedy(const struct fail *f);
+/* Whether the server may have carried out the request, or may still do so. */
+bool fail_may_have_changed(const struct fail *f);
+/* Whether no server was reached, or the connection broke, or the command's time ran out. */
+bool fail_is_unreached(const struct fail *f);
+/* The same, or the servers that were reached have stayed silent. */
+bool fail_is_unanswered(const struct fail *f);
+
+/* Whether this is the cause, or one of several, as when the endpoints have failed differently. */
+bool fail_has(const struct fail *f, enum fail_cause cause);
+void fail_add_cause(struct fail *f, enum fail_cause cause);
+/* Adds the causes and the index of one endpoint's failure. The cause of `all` becomes that of the
+ * endpoint from which most was heard. */
+void fail_merge(struct fail *all, const struct fail *one);
 
 /* Whether the key does not exist, also because a value is in the place of its directory. */
 bool fail_is_missing(const struct fail *f);

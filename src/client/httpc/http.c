@@ -143,16 +143,14 @@ static int out_of_time(const struct http_transfer *t, const struct http_call *ca
 
     if (call->deadline_ns > 0 && now >= call->deadline_ns) {
         buf_lit(&f->text, "context deadline exceeded");
-        f->connection = true;
-        f->final = true;
+        f->cause = FAIL_OUT_OF_TIME;
     } else if (awaits_head(t, call) && now >= call->header_deadline_ns) {
         buf_printf(&f->text, "client: endpoint %s exceeded header timeout", call->endpoint);
-        f->stale = is_stale(t);
+        f->cause = is_stale(t) ? FAIL_STALE : FAIL_SILENT;
     } else {
         return 0;
     }
-    f->cause = FAIL_SILENT;
-    f->sent = http_is_sent(t, call, CURLE_OPERATION_TIMEDOUT);
+    f->stage = http_stage(t, CURLE_OPERATION_TIMEDOUT);
     return ERR_NET;
 }
 
@@ -170,9 +168,12 @@ static int check_silence(struct http_transfer *t, const struct http_call *call, 
     if (!t->heard) {
         bool answers = http_answers(t->http, call);
 
-        f->stale = answers && !call->changes && is_stale(t);
-        if (!answers || f->stale)
-            return http_fail_silent(t, call, f);
+        if (!answers || (!call->changes && is_stale(t))) {
+            int rc = http_fail_silent(t, call, f);
+
+            f->cause = answers ? FAIL_STALE : FAIL_SILENT;
+            return rc;
+        }
     }
     t->check_ns = clock_mono_ns(&clock_system) +
                   (t->heard && !call->idles ? call->patience_ns : http_silence_ns(call));
@@ -224,8 +225,7 @@ static int wait_for_more(struct http_transfer *t, const struct http_call *call, 
         return 0;
     buf_lit(&f->text, "context canceled");
     f->cause = FAIL_WOKEN;
-    f->final = true;
-    f->sent = http_is_sent(t, call, CURLE_OPERATION_TIMEDOUT);
+    f->stage = http_stage(t, CURLE_OPERATION_TIMEDOUT);
     return ERR_NET;
 }
 
@@ -329,8 +329,10 @@ int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *
         if (take_line(t, line))
             return 0;
         if (running == 0) {
-            if (result_of(t, &call, f) == 0)
+            if (result_of(t, &call, f) == 0) {
                 buf_lit(&f->text, "EOF");
+                f->cause = FAIL_CUT;
+            }
             return ERR_NET;
         }
         rc = out_of_time(t, &call, f);

@@ -78,8 +78,8 @@ void http_free(struct http *h);
 int http_do(struct http *h, const struct http_call *call, struct http_reply *out,
             struct fail *f) CP_MUST_CHECK;
 /* Waits for the next line of a reply with a stream, until DEADLINE_NS. 0 with *LINE, which is valid
- * until the next call and has no newline; or ERR_NET with F set. After FAIL_SILENT and FAIL_WOKEN
- * the stream goes on; otherwise nothing more comes. */
+ * until the next call and has no newline; or ERR_NET with F set. After FAIL_OUT_OF_TIME and
+ * FAIL_WOKEN the stream goes on; otherwise nothing more comes. */
 int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *line,
                    struct fail *f) CP_MUST_CHECK;
 /* Closes a stream without reading the rest. */

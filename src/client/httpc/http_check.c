@@ -65,6 +65,6 @@ int http_fail_silent(const struct http_transfer *t, const struct http_call *call
 {
     buf_printf(&f->text, "client: endpoint %s no longer answers", call->endpoint);
     f->cause = FAIL_SILENT;
-    f->sent = http_is_sent(t, call, CURLE_OPERATION_TIMEDOUT);
+    f->stage = http_stage(t, CURLE_OPERATION_TIMEDOUT);
     return ERR_NET;
 }

@@ -6,11 +6,8 @@
 #include "base/json/jsonw.h"
 #include "base/proto/response_head.h"
 #include "client/httpc/http_priv.h"
-#include "client/httpc/tls_files.h"
 
 #include <errno.h>
-#include <string.h>
-#include <strings.h>
 
 static void add_host(struct buf *b, const char *url)
 {
@@ -24,32 +21,24 @@ static void add_host(struct buf *b, const char *url)
     curl_url_cleanup(u);
 }
 
-/* Why the server's certificate is not taken. libcurl hands out the status that GnuTLS gives; over
- * OpenSSL its own words tell. */
-static enum fail_tls add_distrust(struct http_transfer *t, struct buf *b, const char *url)
+/* Why the server's certificate is not taken. */
+static void add_distrust(struct http_transfer *t, const char *url, struct fail *f)
 {
-    long status = 0;
+    struct buf *b = &f->text;
 
-    curl_easy_getinfo(t->easy, CURLINFO_SSL_VERIFYRESULT, &status);
-    if (status < 0) /* an error code from reading the authorities, not a set of flags */
-        status = 0;
-    if (strstr(t->words, "target host") != NULL) {
+    if (f->cause == FAIL_TLS_OTHER_NAME) {
         buf_printf(b, "x509: certificate is valid for other names, not for %s",
                    t->http->tls.server_name);
         if (t->http->tls.server_name[0] == '\0')
             add_host(b, url);
-        return FAIL_TLS_OTHER_NAME;
-    }
-    if (tls_files_out_of_date((unsigned)status) || strstr(t->words, "expired") != NULL ||
-        strstr(t->words, "not yet valid") != NULL) {
+    } else if (f->cause == FAIL_TLS_OUT_OF_DATE) {
         buf_lit(b, "x509: certificate has expired or is not yet valid: current time ");
         jsonw_utc(b, clock_wall_ns(&clock_system), 0);
-        return FAIL_TLS_OUT_OF_DATE;
+    } else {
+        buf_lit(b, "x509: certificate signed by unknown authority");
+        if (t->http->tls.ca_file[0] == '\0')
+            authorities_explain(b);
     }
-    buf_lit(b, "x509: certificate signed by unknown authority");
-    if (t->http->tls.ca_file[0] == '\0')
-        authorities_explain(b);
-    return FAIL_TLS_UNKNOWN_CA;
 }
 
 /* "read tcp 127.0.0.1:4->127.0.0.1:5: read: connection reset by peer" */
@@ -67,44 +56,26 @@ static void add_broken(struct http_transfer *t, struct buf *b, const char *verb,
     fail_add_errno(b, errnum != 0 ? (int)errnum : ECONNRESET);
 }
 
-/* Whether the server took the handshake's end for refusing us. With TLS 1.3 that shows only when we
- * have begun to write, as an alert or as a connection that is gone. */
-static bool is_certificate_refused(const struct http_transfer *t, const struct http_call *call,
-                                   CURLcode rc)
-{
-    long connects = 0;
-
-    if (strncasecmp(call->url, "https:", 6) != 0 || t->headers_done)
-        return false;
-    curl_easy_getinfo(t->easy, CURLINFO_NUM_CONNECTS, &connects);
-    return strstr(t->words, "alert") != NULL || (rc == CURLE_SEND_ERROR && connects > 0);
-}
-
 static void explain(struct http_transfer *t, const struct http_call *call, CURLcode rc,
                    struct fail *f)
 {
     long errnum = 0;
 
     curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &errnum);
-    if ((rc == CURLE_SEND_ERROR || rc == CURLE_RECV_ERROR) && is_certificate_refused(t, call, rc)) {
+    if (f->cause == FAIL_TLS_REFUSED && rc != CURLE_SSL_CONNECT_ERROR) {
         buf_lit(&f->text, "remote error: tls: bad certificate");
-        f->certificate_refused = true;
         return;
     }
-    /* Before TLS 1.3, the server's alert ends the handshake. libcurl names it only in words. */
-    f->certificate_refused = rc == CURLE_SSL_CONNECT_ERROR && strcasestr(t->words, "certificate") != NULL;
     switch (rc) {
     case CURLE_COULDNT_CONNECT:
         buf_printf(&f->text, "dial tcp %s: connect: ", t->dialled);
         fail_add_errno(&f->text, errnum != 0 ? (int)errnum : ECONNREFUSED);
-        f->connection = true;
         break;
     case CURLE_OPERATION_TIMEDOUT:
         buf_printf(&f->text, "dial tcp %s", t->dialled);
         if (t->dialled[0] == '\0')
             add_host(&f->text, call->url);
         buf_lit(&f->text, ": i/o timeout");
-        f->connection = true;
         break;
     case CURLE_COULDNT_RESOLVE_HOST:
         buf_lit(&f->text, "dial tcp: lookup ");
@@ -112,7 +83,6 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
         buf_lit(&f->text, " on ");
         dns_add_server(&f->text);
         buf_lit(&f->text, ": no such host");
-        f->connection = true;
         break;
     case CURLE_ABORTED_BY_CALLBACK: /* note_sending */
     case CURLE_GOT_NOTHING:
@@ -127,29 +97,27 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
         break;
     case CURLE_RECV_ERROR:
         add_broken(t, &f->text, "read", errnum);
-        f->connection = true;
         break;
     case CURLE_SEND_ERROR:
         add_broken(t, &f->text, "write", errnum);
         break;
     case CURLE_PEER_FAILED_VERIFICATION:
     case CURLE_SSL_CACERT_BADFILE: /* no certificate in it */
-        f->tls = add_distrust(t, &f->text, call->url);
+        add_distrust(t, call->url, f);
         break;
     default:
-        f->tls = rc == CURLE_SSL_CONNECT_ERROR ? FAIL_TLS_HANDSHAKE : FAIL_TLS_FINE;
         buf_printf(&f->text, "%s", t->words[0] != '\0' ? t->words : curl_easy_strerror(rc));
         break;
     }
 }
 
 /* libcurl counts what it sent, in vain or not; a write that failed has left something behind. */
-bool http_is_sent(const struct http_transfer *t, const struct http_call *call, CURLcode rc)
+enum fail_stage http_stage(const struct http_transfer *t, CURLcode rc)
 {
     long bytes = 0;
 
     curl_easy_getinfo(t->easy, CURLINFO_REQUEST_SIZE, &bytes);
-    return bytes > 0 && rc != CURLE_SEND_ERROR && !is_certificate_refused(t, call, rc);
+    return bytes > 0 && rc != CURLE_SEND_ERROR ? FAIL_SENT : FAIL_UNSENT;
 }
 
 /* A sick member breaks off its error after the body, unless it recognizes this client. It cannot if
@@ -177,10 +145,11 @@ int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode
         buf_lit(&f->text, "client: a proxy answers for ");
         add_host(&f->text, call->url);
         buf_printf(&f->text, " with status %ld: check https_proxy and no_proxy", tunnel_status);
-        f->connection = true;
+        f->cause = FAIL_UNREACHABLE;
         return ERR_NET;
     }
-    f->sent = http_is_sent(t, call, result);
+    f->cause = http_cause_of_transfer(t, call->url, result);
+    f->stage = http_stage(t, result);
     explain(t, call, result, f);
     return ERR_NET;
 }

@@ -66,5 +66,8 @@ uint64_t http_silence_ns(const struct http_call *call);
 bool http_answers(const struct http *like, const struct http_call *call);
 /* Sets F for a server that does not. Returns ERR_NET. */
 int http_fail_silent(const struct http_transfer *t, const struct http_call *call, struct fail *f);
-/* Whether the server may have got all of the request. */
-bool http_is_sent(const struct http_transfer *t, const struct http_call *call, CURLcode result);
+/* FAIL_SENT if the server may have got all of the request. */
+enum fail_stage http_stage(const struct http_transfer *t, CURLcode result);
+/* Why the transfer to URL has ended with RESULT; see http_cause.h. */
+enum fail_cause http_cause_of_transfer(const struct http_transfer *t, const char *url,
+                                       CURLcode result);

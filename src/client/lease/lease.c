@@ -8,6 +8,7 @@
 #include "base/proto/fence_line.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
+#include "client/common/backoff.h"
 #include "client/common/key_request.h"
 #include "client/common/reply.h"
 #include "client/common/transaction.h"
@@ -18,7 +19,6 @@
 #include <sys/timerfd.h>
 
 #define ATTEMPTS 6 /* one each sixth of the time to live */
-#define RETRY_MS 200
 
 uint64_t lease_clock_ns(void)
 {
@@ -63,12 +63,7 @@ enum exit_status lease_check_arguments(const struct opts *o)
 /* Reads the event of a response. 0, or an error with F set. */
 static int take_event(const struct http_reply *reply, struct event_reply *e, struct fail *f)
 {
-    if (reply_lacks_route(reply)) {
-        buf_lit(&f->text, "the server has no leases: it is etcd, or a copse that is too old");
-        f->final = true;
-        return ERR_NET;
-    }
-    return reply_event(reply, e, f);
+    return reply_lacks_route(reply) ? reply_too_old("has no leases", f) : reply_event(reply, e, f);
 }
 
 static int ask(struct lease *l, const struct client_request *like, struct event_reply *e,
@@ -174,6 +169,7 @@ static int read_ttl(struct lease *l, const json_t *node, struct fail *f)
 
 static int refuse(struct fail *f, int code)
 {
+    f->cause = FAIL_REFUSED;
     f->code = code;
     return ERR_NET;
 }
@@ -372,12 +368,13 @@ static int end_lease(struct lease *l, const struct successor *next, int64_t time
     const struct client_request removal = {.method = "DELETE", .query = buf_cstr(&l->form)};
     struct client *c = l->client;
     struct event_reply e;
+    struct backoff backoff = {0};
     uint64_t end_ns = lease_clock_ns() + (uint64_t)(retry_s * NS_PER_S);
     int rc = 0;
 
     for (size_t i = 0; i < c->endpoints.count || lease_clock_ns() < end_ns; i++) {
         if (i >= c->endpoints.count)
-            clock_sleep_ms(RETRY_MS);
+            (void)backoff_pause(&backoff, c, 0);
         client_start_clock(c, timeout_ns);
         rc = next != NULL ? replace(l, next, &e, f) : ask(l, &removal, &e, f);
         if (rc == 0) {
@@ -391,7 +388,8 @@ static int end_lease(struct lease *l, const struct successor *next, int64_t time
             buf_lit(&f->text, "a request got no response, and the lock has ended since then");
             return ERR_NET;
         }
-        if (f->code != 0 || (f->final && (!f->connection || lease_clock_ns() >= end_ns)))
+        if (f->cause == FAIL_OUT_OF_TIME ? lease_clock_ns() >= end_ns
+                                         : fail_remedy(f) != REMEDY_MEMBER)
             break;
         client_turn(c);
     }

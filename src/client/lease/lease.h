@@ -40,7 +40,7 @@ void lease_timer_set(int timer, uint64_t at_ns);
 enum exit_status lease_check_arguments(const struct opts *o) CP_MUST_CHECK;
 
 /* Creates KEY with VALUE. 0 with L filled (lease_fini), or an error with F set: V2_NODE_EXIST is in
- * F->code if another client has it. */
+ * F->code if another client has it. Callers retry any other failure that has a remedy. */
 int lease_take(struct lease *l, struct client *c, const char *key, int64_t ttl_s, const char *value,
                struct fail *f) CP_MUST_CHECK;
 /* Renews the lease with this number, and goes on with it. `ttl_s` is the one that it was taken

@@ -6,6 +6,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
+#include "client/common/backoff.h"
 #include "client/tree/key_path.h"
 
 #include <errno.h>
@@ -14,12 +15,12 @@
 #include <poll.h>
 #include <stdio.h>
 
-/* A random part of it is added to pauses, so that a fleet does not come back all at once. */
+/* A lost watch uses no backoff, because a whole fleet loses its watches at the same moment. A
+ * random part of this time is added to each pause, so that even the first attempts are spread. */
 #define RECONNECT_MS 1000
 #define RETRY_MAX_MS 60000
 /* A member sends only so many large responses at a time, and after a push a whole fleet asks. */
-#define BUSY_RETRIES  6
-#define BUSY_PAUSE_MS 100 /* at most, at first; it doubles */
+#define BUSY_RETRIES 6
 
 void source_init(struct source *source, struct session *session, const char *const *keys,
                  size_t count)
@@ -100,13 +101,14 @@ static int fetch_once(struct source *source, size_t at, struct fetched_tree *tre
 
 static int fetch(struct source *source, size_t at, struct fetched_tree *tree, struct fail *f)
 {
+    const struct client *c = &source->session->client;
+    struct backoff backoff = {.max_ms = BACKOFF_FLEET_MAX_MS};
     int rc = fetch_once(source, at, tree, f);
 
-    for (unsigned i = 0; i < BUSY_RETRIES && f->cause == FAIL_BUSY; i++) {
-        uint64_t pause_ms = rand_u64() % ((uint64_t)BUSY_PAUSE_MS << i);
+    for (unsigned i = 0; i < BUSY_RETRIES; i++) {
+        bool is_busy = fail_has(f, FAIL_BUSY) || fail_has(f, FAIL_BUSY_MEMORY);
 
-        if (pause_until(source->cancel_fd, clock_mono_ms() + pause_ms) ||
-            !client_has_time(&source->session->client))
+        if (!is_busy || !backoff_pause(&backoff, c, c->limit_ns) || !client_has_time(c))
             break;
         rc = fetch_once(source, at, tree, f);
     }
@@ -149,7 +151,7 @@ enum exit_status source_read(struct source *source, struct inputs **out, struct 
     http_wake_on(c->http, source->cancel_fd);
     if (!source->knows_members)
         source->knows_members = session_find_members(source->session, &f) == 0;
-    if (f.connection) {
+    if (fail_is_unreached(&f)) {
         source->is_missing = false;
         source->is_unreachable = true;
         fail_explain(&f, e);

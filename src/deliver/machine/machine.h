@@ -169,7 +169,8 @@ enum machine_action machine_step(struct machine *m, const struct machine_event *
                                  uint64_t now_ms);
 uint64_t machine_deadline_ms(const struct machine *m);
 
-/* The pause before the next attempt. `pause_ms` was the last one, or 0. */
+/* The pause before the next attempt. `pause_ms` was the last one, or 0. It is no backoff of the
+ * client, because it follows --interval, and the state machine draws no random numbers. */
 uint64_t machine_next_pause_ms(uint64_t pause_ms, uint64_t least_ms);
 
 /* A round works on the inputs that it began with. */

@@ -18,9 +18,12 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+/* Machines take turns by leaving a free lock alone for so many pauses. All of them must count
+ * alike, so these pauses neither grow nor vary. */
+#define PAUSE_MS 500
+#define PAUSES   2
+
 #define TTL_S        10
-#define PAUSE_MS     500
-#define PAUSES       2
 #define WATCH_NS     (5 * NS_PER_S) /* then another member is asked: this one may be cut off */
 #define REQUEST_NS   (3 * NS_PER_S) /* less than a third of the ttl, so a new lock is fresh */
 #define GIVE_BACK_NS NS_PER_S       /* for each member */
@@ -68,7 +71,7 @@ static bool follow_members(struct locker *l, struct fail *f)
         l->knows_members = session_find_members(&l->session, f) == 0;
     else if (!opts_flag(l->session.global, "no-sync"))
         client_follow_members(&l->session.client, REQUEST_NS);
-    return !f->connection;
+    return !fail_is_unreached(f);
 }
 
 /* ---- taking ---- */
@@ -111,7 +114,7 @@ static void wait_for_change(struct locker *l, uint64_t index)
 
     if (get(l, index, &reply, &f) == 0)
         event_reply_fini(&reply);
-    else if (f.final)
+    else if (f.cause == FAIL_OUT_OF_TIME || f.cause == FAIL_WOKEN)
         client_turn(&l->session.client);
     else /* such as a history that no longer reaches back to the index */
         (void)pause_a_moment(l);
@@ -126,17 +129,19 @@ static void refuse(struct locker *l, struct err *why)
 
 static void take_failure(struct locker *l, const struct fail *f)
 {
-    bool is_lasting = f->cause == FAIL_OTHER || f->cause == FAIL_TOO_OLD;
-    bool is_refused =
-        f->code != 0 ? f->code != V2_NO_MEMORY : f->final && is_lasting && !f->connection;
     struct err e;
 
-    if (is_refused) {
-        fail_explain(f, &e);
+    fail_explain(f, &e);
+    if (fail_remedy(f) == REMEDY_NONE) {
         refuse(l, &e);
+    } else if (f->code != 0 && f->code != l->told_code) { /* the link tells only of outages */
+        fprintf(stderr, "Warning: %s: waiting to take the lock %s: %s\n", l->settings->dest,
+                l->settings->lock.ptr, e.text);
+        l->told_code = f->code;
     }
     client_turn(&l->session.client);
-    (void)pause_a_moment(l);
+    set_wakeable(l, true);
+    (void)backoff_pause(&l->backoff, &l->session.client, 0);
 }
 
 /* This call is never cut short: that could leave a lock that nobody knows of. */
@@ -292,6 +297,8 @@ static void take_request(struct locker *l, uint64_t request)
     else if (l->lease.client != NULL)
         give_back(l);
     l->request = request;
+    l->backoff.last_ms = 0;
+    l->told_code = 0;
     l->is_in_batch = false;
     l->pauses = clock_mono_ms() < l->given_back_ms + (uint64_t)PAUSES * PAUSE_MS ? PAUSES : 0;
 }

@@ -11,6 +11,7 @@
  * So the lock is not free for a second before the whole batch has had it. */
 #pragma once
 
+#include "client/common/backoff.h"
 #include "client/lease/lease.h"
 #include "deliver/pull/link.h"
 
@@ -36,7 +37,9 @@ struct locker {
     bool knows_members, is_in_batch, has_told_held;
     unsigned pauses; /* of half a second, for which the lock must still be free */
     uint64_t given_back_ms;
-    struct lease lease; /* held if it has a client */
+    struct backoff backoff; /* after a failure */
+    int told_code;          /* of the last error that was logged while the lock is wanted */
+    struct lease lease;     /* held if it has a client */
     int timer;
 };
 

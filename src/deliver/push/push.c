@@ -21,6 +21,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+/* The attempts are few, because each reads the whole tree. So they do not use a backoff: together
+ * they must outlast an election, while a conflict with another push is over within milliseconds. */
 #define RETRIES           5
 #define CONFLICT_PAUSE_MS 20 /* at most, at first; it doubles */
 #define ELECTION_PAUSE_MS 1000
@@ -77,11 +79,11 @@ static void judge_refusal(struct push *p, const struct http_reply *reply)
                    c->endpoints.items[c->pinned].text);
     } else if (f->code == V2_NOT_SUPPORTED) {
         buf_lit(&f->text, "; that member is too old for push, or cannot be reached");
-    } else if (!f->sent && span_contains(buf_as_span(&f->text), SPAN(REPLY_NO_FREE_MEMORY))) {
+    } else if (f->cause == FAIL_BUSY_MEMORY) {
         p->retry = RETRY_NEVER; /* it is no outage, and the client has already retried */
-    } else if (f->sent || fail_is_unanswered(f) || reply->status == 503) {
+    } else if (fail_may_have_changed(f) || fail_is_unanswered(f) || reply->status == 503) {
         p->retry = RETRY_OUTAGE;
-        p->may_be_written = p->may_be_written || f->sent;
+        p->may_be_written = p->may_be_written || fail_may_have_changed(f);
     }
 }
 
@@ -107,7 +109,7 @@ static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
         rc = reply_check(&reply, &p->fail);
     if (rc == 0 && !num_u64(buf_as_span(&reply.etcd_index), &p->change)) {
         rc = reply_invalid_json(&p->fail);
-        p->fail.sent = true;
+        p->fail.stage = FAIL_SENT;
     }
     if (rc != 0)
         judge_refusal(p, &reply);

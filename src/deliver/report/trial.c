@@ -47,6 +47,7 @@ static int read_reply(const struct client *c, const struct http_reply *reply, js
     if (reply->status == NOT_FOUND && !span_starts(buf_as_span(&reply->body), SPAN("{"))) {
         buf_printf(&f->text, "the member at %s is too old for trials; upgrade it",
                    c->endpoints.items[c->pinned].text);
+        f->cause = FAIL_TOO_OLD;
         f->code = V2_NOT_SUPPORTED;
         return ERR_NET;
     }

@@ -51,7 +51,7 @@ static enum exit_status find_members(struct rollout_states *r, struct err *e)
     int rc = session_find_members(r->session, &f);
 
     r->session->client.is_patient = true; /* the listing of a large fleet takes time */
-    return conclude(r, f.connection ? rc : 0, &f, e);
+    return conclude(r, fail_is_unreached(&f) ? rc : 0, &f, e);
 }
 
 /* Lists a directory without its values. */
