@@ -8,7 +8,7 @@ from lib.background import Background
 from lib.harness import run, wait_for
 from lib.released_program import NEWEST, released_program
 from system.pull.machine import REPORT, content
-from system.pull.service import REFUSED, SERVICE, SHORT, Service
+from system.pull.service import SERVICE, SHORT, Service
 
 LIVE = "--live", "pool=/pool", "--render", "tr -d ' \n\"{}'; echo"
 
@@ -33,7 +33,7 @@ def heals(m, loads):
         if m.get("/web") != "bad,":
             m.becomes("current", heartbeat=30)
             m.store("bad,")
-        m.becomes("failed", REFUSED)
+        m.becomes("failed", "1; went back, and refuses")  # a saved refusal keeps the words of its release
         assert m.loads() == loads and "Warning" not in pull.text(), (m.loads(), pull.text())
 
 
