@@ -26,11 +26,8 @@ static void take_proposal(struct engine *e, struct proposal *p)
 {
     if (atomic_load(&e->env.stopping))
         writes_fail(&e->writes, p, CAUSE_STOPPED);
-    else if (!checkup_takes_writes(&e->checkup))
-        writes_refuse(&e->writes, p);
-    else if (feature_level_hold(&e->feature_level, p))
-        return;
-    else if (renewals_hold(&e->renewals, p))
+    else if (writes_refuse(&e->writes, p) || feature_level_hold(&e->feature_level, p) ||
+             renewals_hold(&e->renewals, p))
         return;
     else if (p->objection != NULL)
         mail_queue_add(&e->writes.postponed, &p->mail);

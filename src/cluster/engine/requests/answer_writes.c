@@ -121,12 +121,19 @@ const char *writes_explain_refusal(const struct writes *w, struct buf *cause)
     return checkup_others_can_serve(w->checkup) ? condition_reason(ailment) : NULL;
 }
 
-void writes_refuse(struct writes *w, struct proposal *p)
+bool writes_refuse(struct writes *w, struct proposal *p)
 {
+    if (checkup_takes_writes(w->checkup))
+        return false;
     struct buf cause = {0};
-    p->sickness = writes_explain_refusal(w, &cause);
-    writes_fail(w, p, buf_cstr(&cause));
+    const char *sickness = writes_explain_refusal(w, &cause);
+    bool is_refused = !checkup_takes_writes(w->checkup); /* the log may just have found room */
+    if (is_refused) {
+        p->sickness = sickness;
+        writes_fail(w, p, buf_cstr(&cause));
+    }
     buf_fini(&cause);
+    return is_refused;
 }
 
 void writes_fail_queue(struct writes *w, struct mail_queue *q, const char *cause)

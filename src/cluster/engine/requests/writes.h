@@ -122,8 +122,8 @@ void writes_fail(struct writes *w, struct proposal *p, const char *cause);
 /* While checkup_takes_writes is false: appends the cause of the error that a write gets. Returns
  * the static reason for turning the write away, or NULL if no other member would take it either. */
 const char *writes_explain_refusal(const struct writes *w, struct buf *cause);
-/* Refuses P, which was never proposed, because checkup_takes_writes is false. */
-void writes_refuse(struct writes *w, struct proposal *p);
+/* Refuses P, which was never proposed, unless checkup_takes_writes. Returns whether it did. */
+bool writes_refuse(struct writes *w, struct proposal *p);
 /* This member was removed: whoever asked it for that gets an answer, for the entry may never reach
  * it. */
 void writes_answer_own_removal(struct writes *w);
