@@ -128,9 +128,11 @@ static bool is_full(const struct httpd *h)
 {
     unsigned refusing = atomic_load(&h->refusing);
     unsigned n = (unsigned)num_excess(atomic_load(&h->connections), refusing);
+    /* A crowd of watchers that has just been cut must not count as other clients. */
+    unsigned open = (unsigned)num_excess(n, atomic_load(&h->closing));
 
     return n >= h->conf.connections_max ||
-           (h->conf.service->is_full != NULL && h->conf.service->is_full(h->conf.ctx, n));
+           (h->conf.service->is_full != NULL && h->conf.service->is_full(h->conf.ctx, open));
 }
 
 /* TLS has no alert for "too many connections", so the client needs a handshake to learn it. */

@@ -138,7 +138,8 @@ void httpd_close(struct httpd_conn *conn)
 
     if (c->aborted)
         return;
-    c->aborted = true;
+    c->aborted = c->is_closing = true;
+    atomic_fetch_add(&c->loop->server->closing, 1);
     shutdown(conn->fd, SHUT_RDWR);
     conn_resume(c);
 }
@@ -155,6 +156,8 @@ static void conn_free(struct conn *c)
     if (c->is_refused)
         atomic_fetch_sub(&h->refusing, 1);
     atomic_fetch_sub(&h->connections, 1);
+    if (c->is_closing)
+        atomic_fetch_sub(&h->closing, 1);
     c->loop->n_sockets--;
     c->daemon->n_conns--;
     conn_set_promised(c, false);

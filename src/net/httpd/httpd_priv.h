@@ -64,6 +64,7 @@ struct httpd {
     atomic_uint phase;       /* enum phase */
     atomic_uint connections; /* accepted and not yet closed */
     atomic_uint refusing;    /* those of them that are accepted only to be refused */
+    atomic_uint closing;     /* and those that httpd_close has ended */
     atomic_uint_fast64_t refused, handshakes, handshakes_failed;
 
     /* Worker 0 only. */
@@ -133,6 +134,7 @@ struct conn {
     bool had_request; /* one has ended */
     bool closes;      /* after this response */
     bool aborted;     /* it closes now */
+    bool is_closing;  /* it counts in httpd.closing */
     bool lingers;     /* the client may still be sending then: see linger.c */
 
     /* The request. */
