@@ -2,7 +2,8 @@
 
 #include "base/memory_budget.h"
 #include "base/num.h"
-#include "base/proto/limits.h"
+
+#define TRANSFERS_BYTES_MAX (256 * MIB)
 
 #define SKIP_MS    20  /* a claim that cannot be granted lets smaller ones pass for so long */
 #define BLOCKED_MS 100 /* but one that only waits for its pool first holds them up for so long */
@@ -12,9 +13,9 @@
 static const struct {
     unsigned size, size_when_begun;
     size_t max_bytes;
-} pool_sizes[POOLS] = {[POOL_READS] = {4, 5, LIMIT_BODIES_BYTES},
+} pool_sizes[POOLS] = {[POOL_READS] = {4, 5, TRANSFERS_BYTES_MAX},
                        [POOL_WRITES] = {3, 3, SIZE_MAX},
-                       [POOL_BODIES] = {2, 4, LIMIT_BODIES_BYTES}};
+                       [POOL_BODIES] = {2, 4, TRANSFERS_BYTES_MAX}};
 
 void client_memory_init(struct client_memory *m)
 {

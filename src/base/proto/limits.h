@@ -9,8 +9,7 @@
 #define LIMIT_LINE_BYTES (16 * (size_t)LIMIT_FORM_BYTES)
 /* How far a too large body is still read off before the connection is cut. */
 #define LIMIT_DRAIN_BYTES (LIMIT_FORM_BYTES + 262144)
-/* Bytes of the bodies of requests, or of responses, beyond which no new one is taken on. Little
- * memory lowers that. */
+/* Bytes of the bodies that a proxy keeps at a time; at most a quarter of its memory. */
 #define LIMIT_BODIES_BYTES 268435456
 /* A response up to this size is given to libmicrohttpd in one piece. */
 #define LIMIT_BODY_SMALL_BYTES 65536
