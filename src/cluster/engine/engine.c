@@ -40,13 +40,12 @@ static void take_proposal(struct engine *e, struct proposal *p)
 static void take_read(struct engine *e, struct quorum_read *r)
 {
     bool is_behind = r->is_catch_up || (checkup_condition(&e->checkup) & AILMENT_LATE);
-    if (!r->precedes_write || !is_behind || checkup_takes_writes(&e->checkup)) {
+    if (r->precedes_write && is_behind && writes_are_refused(&e->writes, &r->cause, &r->sickness)) {
+        r->code = V2_RAFT_INTERNAL;
+        r->done(r);
+    } else {
         quorum_reads_add(&e->quorum_reads, r);
-        return;
     }
-    r->code = V2_RAFT_INTERNAL;
-    r->sickness = writes_explain_refusal(&e->writes, &r->cause);
-    r->done(r);
 }
 
 /* A member that knows of its removal takes no part while its process ends. */

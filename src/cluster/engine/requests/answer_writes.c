@@ -104,7 +104,8 @@ static void add_log_trouble(struct buf *cause, int trouble)
                advice != NULL ? advice : "");
 }
 
-const char *writes_explain_refusal(const struct writes *w, struct buf *cause)
+/* Returns the reason for turning the write away, or NULL. */
+static const char *explain_refusal(const struct writes *w, struct buf *cause)
 {
     int trouble = atomic_load(&w->env->log_trouble);
     enum ailment ailment = AILMENT_LATE;
@@ -121,19 +122,27 @@ const char *writes_explain_refusal(const struct writes *w, struct buf *cause)
     return checkup_others_can_serve(w->checkup) ? condition_reason(ailment) : NULL;
 }
 
-bool writes_refuse(struct writes *w, struct proposal *p)
+bool writes_are_refused(const struct writes *w, struct buf *cause, const char **sickness)
 {
     if (checkup_takes_writes(w->checkup))
         return false;
-    struct buf cause = {0};
-    const char *sickness = writes_explain_refusal(w, &cause);
-    bool is_refused = !checkup_takes_writes(w->checkup); /* the log may just have found room */
-    if (is_refused) {
-        p->sickness = sickness;
-        writes_fail(w, p, buf_cstr(&cause));
+    const char *reason = explain_refusal(w, cause);
+    if (checkup_takes_writes(w->checkup)) { /* the log has just found room */
+        buf_fini(cause);
+        return false;
     }
+    *sickness = reason;
+    return true;
+}
+
+bool writes_refuse(struct writes *w, struct proposal *p)
+{
+    struct buf cause = {0};
+    if (!writes_are_refused(w, &cause, &p->sickness))
+        return false;
+    writes_fail(w, p, buf_cstr(&cause));
     buf_fini(&cause);
-    return is_refused;
+    return true;
 }
 
 void writes_fail_queue(struct writes *w, struct mail_queue *q, const char *cause)

@@ -119,9 +119,9 @@ void writes_hold_removal(struct writes *w, struct proposal *p);
 void writes_answer_removals(struct writes *w, bool has_left);
 /* Answers P with an error of the cluster, index 0. */
 void writes_fail(struct writes *w, struct proposal *p, const char *cause);
-/* While checkup_takes_writes is false: appends the cause of the error that a write gets. Returns
- * the static reason for turning the write away, or NULL if no other member would take it either. */
-const char *writes_explain_refusal(const struct writes *w, struct buf *cause);
+/* The opposite of checkup_takes_writes. If it is true, the empty CAUSE gets that of the error, and
+ * *SICKNESS the static reason for turning the write away, or NULL if no member would take it. */
+bool writes_are_refused(const struct writes *w, struct buf *cause, const char **sickness);
 /* Refuses P, which was never proposed, unless checkup_takes_writes. Returns whether it did. */
 bool writes_refuse(struct writes *w, struct proposal *p);
 /* This member was removed: whoever asked it for that gets an answer, for the entry may never reach
