@@ -225,6 +225,10 @@ static int await_index(struct session *s, struct waiter *w, struct outage *o, st
     int rc = key_request_exchange(s, &r, &reply, f);
 
     http_read_in_pieces(s->client.http, false);
+    if (reply.is_turned_away) { /* a stalled member holds no such watch, but it may recover */
+        fail_clear(f);
+        rc = 0;
+    }
     if (rc == 0 && reply.status == 200 && num_u64(buf_as_span(&reply.etcd_index), &index))
         w->next_index = index + 1;
     if ((clock_mono_ns(&clock_system) - began_ns) / NS_PER_S >= LIMIT_WATCH_LEADERLESS_S / 2)

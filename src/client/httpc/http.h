@@ -55,7 +55,8 @@ struct http_reply {
     struct buf at, pulse, lacks; /* X-Copse-… */
     enum http_condition condition;
     struct buf location, retry_after;
-    struct buf warning; /* the header, as it came */
+    struct buf warning;  /* the header, as it came */
+    bool is_turned_away; /* a sick member has broken it off after its error */
 };
 
 /* The deadline for a timeout that begins now. A timeout of 0 or less is none. */

@@ -134,7 +134,8 @@ static bool is_turned_away(const struct http_transfer *t, CURLcode result)
 int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result,
                  struct fail *f)
 {
-    if (result == CURLE_OK || is_turned_away(t, result) ||
+    t->reply->is_turned_away = is_turned_away(t, result);
+    if (result == CURLE_OK || t->reply->is_turned_away ||
         (result == CURLE_SEND_ERROR && http_early_take_refusal(t)))
         return 0;
 

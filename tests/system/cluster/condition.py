@@ -17,6 +17,7 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import Proxy, copse
+from lib.mock import Mock
 
 HOLD_S = 5  # and two election timeouts
 GO = {"User-Agent": "Go-http-client/1.1"}
@@ -235,6 +236,22 @@ def test_a_member_is_asked_last_when_a_client_gives_up_on_it():
         p.knows([a, b])
         before = order_of(p)
         wait_for(lambda: p.try_ask("PUT", "/v2/keys/a", timeout=3).status == 0 and order_of(p) != before, "the order stays")
+
+
+def test_a_watch_of_our_client_outlasts_a_member_that_turns_it_away():
+    """Without an index, it also asks as another client would, to be held until the member has caught up."""
+    def answer(r):
+        if "User-Agent" in r.headers:
+            turned_away.append(r.path)
+            r.wfile.write(b"HTTP/1.1 503 Service Unavailable\r\nX-Copse-Sick: stalled\r\nContent-Length: %d\r\n\r\n%s" % (len(error) + 1, error))
+        elif len(turned_away) < 2:
+            r.reply(500, error)
+        else:
+            r.reply(200, '{"action":"set","node":{"key":"/z","value":"seen","modifiedIndex":9,"createdIndex":9}}', ("X-Etcd-Index", 8))
+    error, turned_away = b'{"errorCode":300,"message":"Raft Internal Error","cause":"etcdserver: no leader","index":0}\n', []
+    with Mock(answer) as stalled:
+        status, text = copse("--endpoints", stalled.url, "--no-sync", "watch", "/z")
+    assert status == 0 and text.startswith("seen\n"), text
 
 
 def test_status_blames_no_member_that_the_leader_hears():
