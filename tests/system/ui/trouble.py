@@ -21,6 +21,11 @@ from lib.member import Member
 HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden, configurable: true});
     window.isHidden = true; document.dispatchEvent(new Event('visibilitychange'))"""
 SHOW = "window.isHidden = false; document.dispatchEvent(new Event('visibilitychange'))"
+# Holds a request until goOn() is called. The page has several under way, in any order, so that releases all that are held.
+HOLD = """await new Promise(resolve => {
+    const earlier = window.goOn;
+    window.goOn = () => { earlier?.(); resolve(); };
+});"""
 
 
 def test_a_tab_is_shown_while_it_loads():
@@ -71,14 +76,16 @@ def test_a_loading_page_claims_nothing():
         put(server, "/k", "1")
         server.ask("DELETE", "/v2/keys/k")
         with Tab(server) as page:
-            change_requests(page, "/v2/", "if (/keys|watch/.test(path)) await new Promise(resolve => { window.goOn = resolve; });")
+            change_requests(page, "/v2/", """
+                if (path.includes('/watch')) await new Promise(resolve => { window.startWatch = resolve; });
+                if (path.includes('/keys') && !window.mayRead) %s""" % HOLD)
             page.wait("!!window.goOn")
             assert page.run(below_rows) == "none"
-            page.run("goOn(); window.goOn = null")
-            page.wait("!!window.goOn && %s.includes('Nothing here')" % below_rows)
+            page.run("window.mayRead = true; goOn()")
+            page.wait("!!window.startWatch && %s.includes('Nothing here')" % below_rows)
             page.run("document.getElementById('live').hidden = false")  # until the next tick
             page.wait("document.getElementById('live').hidden")
-            page.run("goOn()")
+            page.run("startWatch()")
             page.wait("!document.getElementById('live').hidden")
 
 
@@ -150,8 +157,8 @@ def test_a_late_panel_asks_nothing():
         with Tab(server, "#/app/motd") as page:
             change_requests(page, "/keys/services?keys&depth=0", """
                 const response = await real(path, options);
-                await new Promise(resolve => { window.goOn = resolve; });
-                return response;""")
+                %s
+                return response;""" % HOLD)
             page.wait_text("No history is kept")
             go(page, "/services")
             page.wait("!!window.goOn")
@@ -231,7 +238,7 @@ def test_a_slow_link_shows_no_other_key():
     with Member() as server:
         fill(server)
         with Tab(server, "#/app/motd") as page:
-            change_requests(page, "/keys/app/?", "await new Promise(resolve => { window.goOn = resolve; });")
+            change_requests(page, "/keys/app/?", HOLD)
             page.wait("!!window.goOn && !!document.querySelector('.row')")
             assert page.run("document.getElementById('panel').textContent") == ""
             page.run("goOn()")
