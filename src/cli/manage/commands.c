@@ -111,10 +111,17 @@ static const struct ctl_command auth_subs[] = {
     {0},
 };
 
+static const struct opt_def status_defs[] = {
+    {.name = "except",
+     .kind = OPT_TEXT,
+     .value_name = "member",
+     .text = "before you stop this member: exit with status 0 only if all others are up"},
+};
+
 const struct ctl_command manage_commands[] = {
     {"status", "show the members, and what needs action", " ",
      "The exit status is 0 if all is well, 5 if not, and 2 if no member answers.",
-     .run = status_run, .examples = {"status", "status -o json"}},
+     DEFS(status_defs), .run = status_run, .examples = {"status", "status -o json"}},
     {"cluster-health", "check whether each member is healthy", " ",
      "The exit status is 0 if all are healthy, 5 if not, and 4 if the members cannot be\n"
      "   listed. The command status says more about what is wrong.",

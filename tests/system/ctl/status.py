@@ -48,6 +48,20 @@ def test_members_fail_one_by_one():
         frozen.kill()
 
 
+def test_except_asks_only_about_the_other_members():
+    def without(member):
+        return copse("--no-sync", "--endpoints", c.all[0].url, "status", "--except", member)
+
+    with Cluster(3) as c:
+        c.start()
+        c.all[2].kill()
+        wait_for(lambda: without("m2")[0] == 5 and without("m3")[0] == 0, "m3 is not missed")
+        third = next(m["id"] for m in c.all[0].members() if c.all[2].peer in m["peerURLs"])
+        wait_for(lambda: "All members other than %s are up" % third in without(third)[1], "an id is not taken")
+        status, text = without("m4")
+        assert status == 1 and "names no member" in text, text
+
+
 def test_members_go_by_their_names():
     with Cluster(3, "--strict-reconfig-check=false") as c:
         c.start()
