@@ -19,7 +19,7 @@ from lib.own_network import own_network
 
 SCP = r"""for target; do :; done
 for source; do
-    case $source in -r | -rp | "$target") ;; *) ssh "${target%%:*}" cp -r "$PWD/$source" "${target#*:}" ;; esac
+    case $source in -r | -p | -rp | "$target") ;; *) ssh "${target%%:*}" cp -r "$PWD/$source" "${target#*:}" ;; esac
 done
 """
 SSH = r"""read -r pid <"$LAN/$1/holder"; shift

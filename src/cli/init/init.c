@@ -4,6 +4,7 @@
 #include "base/num.h"
 #include "cli/init/certificates.h"
 #include "cli/init/folder.h"
+#include "cli/init/inherit.h"
 #include "cli/init/settings.h"
 #include "cli/init/steps.h"
 #include "client/common/password.h"
@@ -161,6 +162,41 @@ static int hash_saved_password(struct init *in, struct err *e)
     return rc;
 }
 
+/* Members whose copse.yaml the user has moved away are left out. */
+static int inherit_from_others(struct init *in, const struct planned_member *m, struct buf *yaml,
+                               struct err *e)
+{
+    const struct member_list *list = &in->change.before;
+    struct sibling others[LIMIT_MEMBERS] = {0};
+    size_t n = 0;
+    int rc = 0;
+
+    for (size_t i = 0; i < list->n && rc == 0; i++) {
+        if (!has_file(in, &list->members[i], "copse.yaml"))
+            continue;
+        others[n].member = &list->members[i];
+        rc = folder_read(&in->folder, list->members[i].name, "copse.yaml", &others[n++].yaml, e);
+    }
+
+    struct inheritance got = inherit_settings(yaml, m, others, rc == 0 ? n : 0);
+
+    if (got.taken.len > 0)
+        buf_printf(&in->steps,
+                   "%s gets the settings that all other members share: %s\nIf these name files or "
+                   "directories, its host needs them too.\n\n",
+                   m->name, buf_cstr(&got.taken));
+    if (got.differing.len > 0)
+        buf_printf(&in->steps,
+                   "Other members have their own values for these settings, so check them in "
+                   "%s/%s/copse.yaml: %s\n\n",
+                   in->folder.path, m->name, buf_cstr(&got.differing));
+    buf_fini(&got.taken);
+    buf_fini(&got.differing);
+    while (n > 0)
+        buf_fini(&others[--n].yaml);
+    return rc;
+}
+
 /* Creates or updates the directory of this member of the new list. The user may have moved some of
  * its files to a host that is now lost. */
 static int plan_member(struct init *in, size_t number, struct err *e)
@@ -189,6 +225,8 @@ static int plan_member(struct init *in, size_t number, struct err *e)
         settings_set_urls(yaml, m);
     settings_set_cluster(yaml, &c->after, number >= c->first_joining ? number + 1 : c->after.n,
                          c->before.n > 0);
+    if (lacks_yaml && inherit_from_others(in, m, yaml, e) != 0)
+        return e->code;
     return certify_member(in, m, e);
 }
 

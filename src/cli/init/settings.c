@@ -21,10 +21,7 @@ void settings_path(struct buf *out, const char *dir, const char *subfolder, cons
     buf_printf(out, "/%s%s%s", subfolder, subfolder[0] != '\0' ? "/" : "", name);
 }
 
-/* Gives each line that begins with `key` this value, or appends such a line. In YAML, where a key
- * ends in a colon, the old value includes the indented lines and list items after it. Frees
- * `value`. */
-static void set_line(struct buf *text, const char *key, struct buf *value)
+void settings_set_line(struct buf *text, const char *key, struct buf *value)
 {
     struct buf before = *text;
     bool is_yaml = strchr(key, ':') != NULL, is_set = false, in_old_value = false;
@@ -74,8 +71,8 @@ static void set_urls(struct buf *yaml, const struct planned_member *m, enum memb
 
     member_address_listen_url(&listen, &m->at, port, true);
     planned_member_url(&advertise, m, port);
-    set_line(yaml, listen_key, &listen);
-    set_line(yaml, advertise_key, &advertise);
+    settings_set_line(yaml, listen_key, &listen);
+    settings_set_line(yaml, advertise_key, &advertise);
 }
 
 void settings_set_urls(struct buf *yaml, const struct planned_member *m)
@@ -93,8 +90,8 @@ void settings_set_cluster(struct buf *yaml, const struct member_list *list, size
         planned_member_url(&members, &list->members[i], PEER_PORT);
     }
     buf_span(&state, span_of(exists ? "existing" : "new"));
-    set_line(yaml, "initial-cluster:", &members);
-    set_line(yaml, "initial-cluster-state:", &state);
+    settings_set_line(yaml, "initial-cluster:", &members);
+    settings_set_line(yaml, "initial-cluster-state:", &state);
 }
 
 void settings_shell(struct buf *env, const char *dir)
@@ -114,5 +111,5 @@ void settings_set_endpoints(struct buf *env, const struct member_list *list)
     buf_char(&quoted, '\'');
     member_list_client_urls(&quoted, list);
     buf_char(&quoted, '\'');
-    set_line(env, "export COPSE_ENDPOINTS=", &quoted);
+    settings_set_line(env, "export COPSE_ENDPOINTS=", &quoted);
 }

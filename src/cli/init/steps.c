@@ -1,10 +1,10 @@
 #include "cli/init/steps.h"
 
 #include "cli/init/settings.h"
+#include "client/program/shell.h"
 
-#define VARIABLES    "/etc/default/copse"
-#define SET_EXISTING "sed -i '/^initial-cluster-state:/s/new/existing/' "
-#define DATA         "/var/lib/copse"
+#define VARIABLES "/etc/default/copse"
+#define DATA      "/var/lib/copse"
 
 struct steps {
     struct buf *out;
@@ -66,12 +66,44 @@ static void add_copy_of_all(const struct steps *s, const struct planned_member *
     add_copy(s, m, "*");
 }
 
+/* The operator may have edited copse.yaml on the host, and a lost line can open the member to
+ * strangers. */
 static void copy_files(const struct steps *s, const struct planned_member *m)
 {
     if (!is_service(s, m))
         return;
+    buf_printf(s->out,
+               "\nThe next command keeps any copse.yaml of the host as copse.yaml.old, and prints "
+               "the lines that the new one lacks.\nAdd those that you still need to the file of %s "
+               "in %s before you go on:\n\n"
+               "  ssh %s 'f=/etc/copse/copse.yaml; [ ! -e $f ] || "
+               "{ cp -p --backup=numbered $f $f.old; cat $f; }' | grep -vxFf ",
+               m->name, s->dir, m->at.host);
+    settings_path(s->out, s->dir, m->name, "copse.yaml | grep -v ^initial-cluster || true\n");
     add_copy_of_all(s, m);
     buf_char(s->out, '\n');
+}
+
+/* This variable wins over any list of members that the host still has from earlier. */
+static void set_join(const struct steps *s, const struct planned_member *m)
+{
+    const struct member_list *list = &s->change->after;
+    struct buf variable = {0}, command = {0};
+
+    for (const struct planned_member *each = list->members; each < list->members + list->n;
+         each++) {
+        buf_span(&variable, span_of(variable.len == 0 ? "COPSE_JOIN=" : ","));
+        if (each->at.ports[PEER_PORT] == MEMBER_CLIENT_PORT + 1)
+            member_address_host(&variable, &each->at);
+        else
+            planned_member_url(&variable, each, PEER_PORT);
+    }
+    buf_lit(&command, "echo ");
+    shell_word(&command, buf_as_span(&variable));
+    buf_lit(&command, " >>" VARIABLES);
+    on_host(s, m, buf_cstr(&command));
+    buf_fini(&variable);
+    buf_fini(&command);
 }
 
 static void start(const struct steps *s, const struct planned_member *m)
@@ -118,16 +150,16 @@ static void update_peer_url(const struct steps *s, const struct planned_member *
 
 static void begin(const struct steps *s)
 {
+    const struct planned_change *c = s->change;
+
     buf_lit(s->out, "Only local files have changed. Run these commands one at a time, and repeat "
-                    "each copse status\nuntil all members are up. If a host has a --wal-dir, "
-                    "follow operate.md instead.\n");
-    if (s->change->kind != CHANGE_ADD && s->change->kind != CHANGE_REMOVE)
-        buf_printf(s->out,
-                   "If you have edited copse.yaml on a host, first make the same edits in %s, "
-                   "because scp replaces it.\n",
-                   s->dir);
+                    "each copse status\nuntil it succeeds. If a host has a --wal-dir, follow "
+                    "operate.md instead. If it has a copse\nbefore 1.7.0, follow the manual of "
+                    "that version.\n");
     buf_lit(s->out, "\n  . ");
     settings_path(s->out, s->dir, "admin", "env\n");
+    if (c->kind == CHANGE_REPLACE || c->kind == CHANGE_MOVE)
+        buf_printf(s->out, "  copse status --except %s\n", c->subject->name);
 }
 
 static void clear_joining_hosts(const struct steps *s)
@@ -143,16 +175,17 @@ static void clear_joining_hosts(const struct steps *s)
 
 static void join(const struct steps *s, const struct planned_member *m)
 {
-    buf_printf(s->out, "\nLet %s join. Its copse.yaml has the settings that member add prints:\n\n",
+    buf_printf(s->out, "\nLet %s join. It needs none of the variables that member add prints:\n\n",
                m->name);
     if (change_is_new_address(s->change, m))
         on_host(s, m,
-                "[ ! -e " VARIABLES " ] || sed -i -E '/^\\s*(COPSE|ETCD)_"
-                "(NAME|INITIAL|DISCOVERY|FORCE|.*(PEER|CLIENT)_URLS)/d' " VARIABLES);
+                "[ ! -e " VARIABLES " ] || sed -i.old -E '/^\\s*(COPSE|ETCD)_"
+                "(NAME|ADDRESS|FORCE|.*(PEER|CLIENT)_URLS)/d' " VARIABLES);
     buf_printf(s->out, "  copse member add %s", m->name);
     add_url(s, m, PEER_PORT);
     buf_char(s->out, '\n');
     copy_files(s, m);
+    set_join(s, m);
     start(s, m);
     buf_lit(s->out, "  copse status\n");
 }
@@ -184,10 +217,10 @@ static void prepare_addition(const struct steps *s)
                    "lost its data:\n\n",
                    first->name);
         if (!s->change->cluster_exists) {
-            buf_lit(s->out, "  " SET_EXISTING);
+            buf_lit(s->out, "  sed -i '/^initial-cluster-state:/s/new/existing/' ");
             settings_path(s->out, s->dir, first->name, "copse.yaml\n");
         }
-        on_host(s, first, SET_EXISTING "/etc/copse/copse.yaml");
+        set_join(s, first);
         on_host(s, first, "systemctl restart copse");
         by_hand(s, first, "restart its server with the new copse.yaml");
     }
@@ -250,7 +283,19 @@ static void continue_alone(const struct steps *s)
         "\nAll members must be stopped and disabled, as \"The majority is lost\" in "
         "repair.md says.\nThen let %s continue alone. The writes that it lacks are lost:\n\n",
         m->name);
-    copy_files(s, m);
+    if (is_service(s, m)) {
+        buf_lit(s->out, "  scp -p ");
+        add_copy(s, m, "*.pem");
+        buf_char(s->out, '\n');
+    }
+    if (change_is_new_address(s->change, m))
+        copy_files(s, m);
+    else if (is_service(s, m))
+        buf_printf(s->out,
+                   "  # %s keeps its copse.yaml. If that has an old address, follow \"Copy a "
+                   "member's files\" in operate.md.\n",
+                   m->name);
+    set_join(s, m);
     by_hand(s, m, "start its server once with --force-new-cluster, and stop it when it serves");
     on_host(s, m, "echo COPSE_FORCE_NEW_CLUSTER=true >>" VARIABLES);
     start(s, m);
@@ -289,7 +334,8 @@ static void create_cluster(const struct steps *s)
 
     if (list->n > 1 && is_service(s, &list->members[0]))
         buf_lit(s->out, "If the service has run on a machine before, stop it there, and move " DATA
-                        "/member away.\nWith its old data, it would not join the others.\n\n");
+                        "/member away.\nWith its old data, it would not join the others. Also move "
+                        "its /etc/copse/copse.yaml away, which scp would replace.\n\n");
     buf_lit(s->out, "Start the members, in any order. A service needs root:\n\n");
     for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
         if (!is_service(s, m)) {

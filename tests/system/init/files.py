@@ -201,6 +201,38 @@ def test_without_the_option_the_first_member_can_still_create_the_cluster(top):
     assert "state: existing" in contents(top)["p/a/copse.yaml"]
 
 
+def test_a_new_member_gets_the_settings_that_the_others_share(top):
+    def edit(member, lines, without="\0"):
+        yaml = pathlib.Path(top, "p", member, "copse.yaml")
+        yaml.write_text(yaml.read_text("ascii").replace(without, "") + lines, "utf-8-sig", newline="\r\n")
+
+    def added(name, *words):
+        said = re.findall(r"^(?:\w gets|Other members).*: (.*)", init(top, "p", *words).stdout, re.M)
+        return said, contents(top)["p/%s/copse.yaml" % name]
+
+    init(top, "p", "a=h", "b=i")
+    assert added("x", "--add", "x=k")[0] == []
+    init(top, "p", "--remove", "x")
+    shared = "trusted-ca-file: ca.pem\n# why\ncors:\n- one\n\n- two\ncert-file: public.pem\n"
+    edit("a", shared + "max-memory: 1G\nlog-level: debug\n", without="cert-file: cert.pem\nkey-file: key.pem\n")
+    edit("b", "max-memory: 2G\n" + shared, without="cert-file: cert.pem\nkey-file: key.pem\n")
+    said, yaml = added("c", "--add", "c=j")
+    assert said == ["cert-file, trusted-ca-file, cors", "key-file, max-memory, log-level"], said
+    assert "\ntrusted-ca-file: ca.pem\n" in yaml and re.search(r"\ncors: ?\n- one\n\n- two\n", yaml) and "max-memory" not in yaml, yaml
+    assert re.findall(r"^cert-file: (.*)", yaml, re.M) == ["public.pem"] and "\nadvertise-client-urls: https://j:2379\n" in yaml, yaml
+    os.remove(top + "/p/c/copse.yaml")
+    assert added("c", "--replace", "c")[0] == said
+
+
+def test_a_new_member_gets_nothing_that_belongs_to_the_only_other(top):
+    for directory, host, expected in ("p", "i", ["data-dir"]), ("q", "h:4379", []):
+        init(top, directory, "a=h")
+        with open(os.path.join(top, directory, "a/copse.yaml"), "a", encoding="ascii") as yaml:
+            yaml.write("data-dir: /srv/copse\nlisten-metrics-urls: http://h:9379\nforce-new-cluster: true\n")
+        assert "listen-metrics-urls, force-new-cluster\n" in init(top, directory, "--add", "b=" + host).stdout
+        assert re.findall(r"^(data-dir|listen-metrics|force)", contents(top)[directory + "/b/copse.yaml"], re.M) == expected
+
+
 def check_members(top, **hosts):
     """The list, the endpoints and the directories are those of these members."""
     files = contents(top)
@@ -350,7 +382,7 @@ def test_files_reach_a_bare_host_with_a_strict_umask(top):
     ssh.write_text('#!/bin/sh\nwhile [ "$1" != host ]; do shift; done; shift; umask 077; exec sh -c "$*"\n', "ascii")
     ssh.chmod(0o700)
     init(top, "p", "a=h", "b=i")
-    for words in "p --add c=host", "p --replace c", "p --move c=host:1", "p --rebuild c", "q c=host":
+    for words in "p --add c=host", "p --replace c", "p --move c=host:1", "q c=host":
         copy = re.search(r"^  (.*scp .*:/etc/copse/)", init(top, *words.split()).stdout, re.M)[1]
         subprocess.run(copy.replace("/etc/", "etc/").replace("ssh ", "./ssh ").replace("scp ", "scp -O -S ./ssh "), shell=True, cwd=top, check=True)
         assert {path.name: path.stat().st_mode & 0o777 for path in pathlib.Path(top, "etc").rglob("*")} == {

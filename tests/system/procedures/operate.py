@@ -1,7 +1,8 @@
 """The procedures of doc/operate.md and doc/proxy.md. Those that other procedures link to take their member as an argument."""
+from lib import page
 from system.procedures.site import ADMIN, MACHINE, Member, succeeds
-from system.procedures.steps import Steps, address_of, procedure
-from system.week.systemd_machines import eventually, on, sh
+from system.procedures.steps import MANUAL, Steps, address_of, procedure, type_here
+from system.week.systemd_machines import eventually, on, sh, write
 
 
 def as_member(host):
@@ -15,13 +16,15 @@ def install(site, host):
         steps.type()
 
 
-def set_up(site, uses_discovery):
+def set_up(site, kind):
     sh("cp /mnt/copse.tar.gz . && tar -x -f copse.tar.gz -C /usr/local --strip-components=1")
     for host in MACHINE, *site.servers:
         install(site, host)
-    if uses_discovery:
+    if kind == "discovery":
         discover(site)
-    elif site.kind == "plain" and len(site.members) == 1:
+    elif kind == "urls":
+        set_up_with_urls(site)
+    elif kind == "plain-single":
         open_single_server(site)
     else:
         with Steps(site, "set-up" if site.kind == "init" else "set-up-plain") as steps:
@@ -41,13 +44,23 @@ def discover(site):
         steps.type(3, 4, 5)
 
 
+def set_up_with_urls(site):
+    for m in site.members:
+        write(m.host, "/etc/default/copse", f"COPSE_NAME={m.name}\nCOPSE_LISTEN_PEER_URLS={m.peer_url}\n"
+              f"COPSE_INITIAL_ADVERTISE_PEER_URLS={m.peer_url}\nCOPSE_LISTEN_CLIENT_URLS=http://0.0.0.0:2379\n"
+              f"COPSE_ADVERTISE_CLIENT_URLS={m.client_url}\n")
+    with Steps(site, "set-up-plain") as steps:
+        steps.skip(1)
+        steps.type(2, 3)
+
+
 def open_single_server(site):
-    server = site.members[0]
-    site.members = [Member("default", server.host, server.peer_url, server.client_url)]
-    on(server.host, "systemctl enable --now copse")
-    with Steps(site, "open-single-server") as steps:
-        steps.cast(m1=server)
-        steps.type()
+    on(site.members[0].host, "systemctl enable --now copse")
+    eventually("ssh %s copse set /motd hello" % site.members[0].host)
+    section = MANUAL.pages["one-to-three.md"].partition("## Open the server")[2].partition("\n## ")[0]
+    for step in page.steps_of(section):
+        done = type_here(step.command)
+        assert done.returncode == 0, done
 
 
 def set_data_aside(_, steps, host):
@@ -64,18 +77,23 @@ def update_endpoints(site, steps):
     steps.type()
 
 
+def copy_files(_, steps, member):
+    assert steps.name == "copy-files"
+    steps.cast(m3=member)
+    steps.type()
+
+
 def join(site, steps, member, is_new):
     """A host that stays the same member gets no help, because the procedure must leave it its URLs and certificates."""
     assert steps.name == "join"
-    steps.cast(m3=member, texts={"https://0.0.0.0": member.client_url.split(":")[0] + "://0.0.0.0"},
-               conditions={"if its name or address is new": is_new})
-    steps.type(1)
-    lacks_urls = is_new or not succeeds(member.host, "test -e /etc/default/copse")
-    steps.cast(conditions={"if it now lacks its name and URLs": lacks_urls})
-    steps.type(2)
-    for equip in site.equip if lacks_urls else ():
+    lacks_address = is_new or not succeeds(member.host, "grep -qE '^COPSE_(ADDRESS|LISTEN_PEER_URLS)=' /etc/default/copse")
+    steps.cast(m3=member, conditions={"if its host has had another name or address": is_new, "if it now lacks its name and address": lacks_address})
+    steps.type(1, 2)
+    for equip in site.equip if lacks_address else ():
         equip(member)
-    steps.type(3, 4, 5, 6)
+    steps.type(3)
+    steps.follow(4, copy_files, member)
+    steps.type(5, 6)
 
 
 @procedure("own-wal-disk", when=lambda site: not all(site.has_wal_dir(m.host) for m in site.members))
@@ -92,20 +110,21 @@ def move_member(site, steps):
     new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
     asked = site.random.choice([m for m in site.members if m != old] or [old])
     steps.cast(m1=asked, m2=old, m5=new, hosts={"the new host": [new]}, conditions={"if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
-    steps.type(1, 2, 3)
+    steps.type(1, 2, 3, 4)
     if new.host in site.servers:
-        steps.follow(4, set_data_aside)
-        steps.type(5)
-        steps.follow(6, set_data_aside)
+        steps.follow(5, set_data_aside)
+        steps.type(6)
+        steps.follow(7, set_data_aside)
     else:
-        steps.skip(4, 5, 6)
+        steps.skip(5, 6, 7)
         site.change_address(old.host)
-    steps.type(7)
+    steps.follow(8, copy_files, new)
+    steps.type(9)
     for equip in site.equip:
         equip(new)
-    steps.type(8)
+    steps.type(10)
     site.members[site.members.index(old)] = new
-    steps.follow(9, update_endpoints)
+    steps.follow(11, update_endpoints)
 
 
 @procedure("begin-again", when=lambda site: site.has_first_password and site.accounts == (site.kind == "init"))

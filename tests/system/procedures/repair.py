@@ -1,7 +1,7 @@
 """The procedures of doc/repair.md, each after its accident."""
 import re
 
-from system.procedures.operate import install, join, set_data_aside, update_endpoints
+from system.procedures.operate import copy_files, install, join, set_data_aside, update_endpoints
 from system.procedures.site import MACHINE
 from system.procedures.steps import procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
@@ -49,10 +49,10 @@ def no_leader(site, steps):
 
 def replace(site, steps, member):
     steps.cast(m3=member)
-    steps.type(1)
-    steps.follow(2, set_data_aside)
-    steps.type(3)
-    steps.follow(4, join, member, False)
+    steps.type(1, 2)
+    steps.follow(3, set_data_aside)
+    steps.type(4)
+    steps.follow(5, join, member, False)
 
 
 @procedure("replace-member", when=lambda site: len(site.members) >= 3)
@@ -75,24 +75,30 @@ def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
     chosen = chosen or newest(site, last_entries)
     others = [m for m in site.members if m != chosen]
     words = " ".join(m.name + "=" + m.host if have_moved else m.name for m in [chosen, *others])
-    steps.cast(m1=chosen, texts={"m1 m2 m3": words}, conditions={"if the addresses differ from before": have_moved})
-    steps.type(3, 4, 5)
-    steps.follow(6, update_endpoints)
-    steps.skip(7)  # the part `move` has Patroni
-    steps.follow(8, set_data_aside)
+    steps.cast(m1=chosen, texts={"m1 m2 m3": words},
+               conditions={"if the address of `m1` is new": have_moved, "if the addresses differ from before": have_moved})
+    steps.type(3)
+    steps.follow(4, copy_files, chosen)
+    steps.type(5, 6)
+    steps.follow(7, update_endpoints)
+    steps.skip(8)  # the part `move` has Patroni
+    steps.follow(9, set_data_aside)
     site.members = [chosen]
-    steps.skip(9)  # there may be no others
+    steps.skip(10)  # there may be no others
     for member in others:
         site.members.append(member)
-        steps.follow(9, join, member, have_moved)
+        steps.follow(10, join, member, have_moved)
 
 
 @procedure("majority-lost", when=lambda site: len(site.members) >= 2)
 def majority_lost(site, steps):
     lost = site.random.sample(site.members, (len(site.members) + 1) // 2)
     since = site.now()
+    everyone = ",".join(m.name + "=" + m.peer_url for m in site.members)
     for member in lost:
         lose_disk(site, member)
+        # The manual of 1.4.0 left these variables on a host that it had replaced.
+        on(member.host, "printf 'ETCD_INITIAL_CLUSTER=%s\\nETCD_INITIAL_CLUSTER_STATE=existing\\n' >>/etc/default/copse" % everyone)
     site.announce_loss(since)
     continue_alone(site, steps, [m for m in site.members if m not in lost])
 

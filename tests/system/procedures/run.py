@@ -15,7 +15,8 @@ from system.procedures.site import MACHINE, Site
 from system.procedures.steps import PROCEDURES, Steps
 from system.week.systemd_machines import attempt, ssh
 
-KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3)}
+KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3),
+         "urls": ("plain", 3)}
 DRAWN = 6
 CHANGE_THE_SIZE = ["remove-member", "add-member"]
 
@@ -64,7 +65,7 @@ def main(argument):
     print("a cluster of the kind %s, seed %s" % (kind, seed))
     site = Site(*KINDS[kind], int(seed))
     try:
-        operate.set_up(site, kind == "discovery")
+        operate.set_up(site, kind)
         site.start_clients()
         site.check_clients()
         for name in draw(site) if names is None else each_that_applies(site) if names == "all" else names.split("+"):

@@ -98,11 +98,12 @@ def copy_settings(site, member, prefix):
 @procedure("peer-tls", when=lambda site: not has_tls(site.members[0].peer_url))
 def peer_tls(site, steps):
     steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site), "with three or more members": len(site.members) >= 3})
-    steps.follow(1, make_certificates)
-    one_at_a_time(site, steps, 2, 3)
+    steps.type(1)
+    steps.follow(2, make_certificates)
+    one_at_a_time(site, steps, 3, 4)
     site.members = [dataclasses.replace(m, peer_url=with_tls(m.peer_url)) for m in site.members]
-    one_at_a_time(site, steps, 4, 5, 6, 7)
-    assert "".join(steps.type(8).values()).count("peerURLs=https://") == len(site.members)
+    one_at_a_time(site, steps, 5, 6, 7, 8)
+    assert "".join(steps.type(9).values()).count("peerURLs=https://") == len(site.members)
     for member in site.members:
         assert attempt("curl -fsSk %s/members" % member.peer_url).returncode != 0, "a stranger reaches the peer port"
     copy_settings(site, site.members[0], "COPSE_PEER_")
@@ -112,14 +113,15 @@ def peer_tls(site, steps):
 def client_tls(site, steps):
     plain_urls = [m.client_url for m in site.members]
     steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site)})
-    steps.follow(1, make_certificates)
-    steps.type(2, 3)
+    steps.type(1)
+    steps.follow(2, make_certificates)
+    steps.type(3, 4)
     site.members = [dataclasses.replace(m, client_url=with_tls(m.client_url)) for m in site.members]
-    one_at_a_time(site, steps, 4, 5)
+    one_at_a_time(site, steps, 5, 6)
     site.check_clients()
-    steps.type(6)
-    one_at_a_time(site, steps, 7, 8)
-    steps.type(9)
+    steps.type(7)
+    one_at_a_time(site, steps, 8, 9)
+    steps.type(10)
     for url in plain_urls:
         assert attempt("curl -fsS %s/version" % url).returncode != 0, url + " is still served"
     copy_settings(site, site.members[0], "COPSE_")
@@ -150,8 +152,8 @@ def change_ca(site, steps):
     before, old_ca = list(map(served_certificate, site.members)), sh("cat %s/ca.pem" % certificates_of(site))
     steps.cast(texts={"prod": certificates_of(site)})
     with clients_keep_running(site):
-        steps.type(1, 2, 3, 4, 5)
-    one_at_a_time(site, steps, 6, 7)
+        steps.type(1, 2, 3, 4, 5, 6)
+    one_at_a_time(site, steps, 7, 8)
     check_that_members_serve_their_files(site, before)
     for host in MACHINE, *(m.host for m in site.members):
         trusted = on(host, "cat /etc/copse/ca.pem")

@@ -18,6 +18,7 @@ LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.pee
          (r"https?://%s:2379" % ADDRESS, ",", lambda m: m.client_url),
          (r"m\d=" + ADDRESS, " ", lambda m: m.name + "=" + m.host),
          (ADDRESS, " ", lambda m: m.host),
+         (ADDRESS, ",", lambda m: m.host),
          (r"m\d", " ", lambda m: m.name)]
 # Each block has a shell of its own, so the variables of a host's shell are kept in this file.
 VARIABLES = "/run/typed-variables"

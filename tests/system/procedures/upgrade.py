@@ -1,5 +1,5 @@
 """The procedures of doc/upgrade.md: back to version 1.3.0, and up again."""
-from system.procedures.site import ADMIN, MACHINE
+from system.procedures.site import ADMIN, MACHINE, succeeds
 from system.procedures.steps import Steps, address_of, procedure
 from system.week.systemd_machines import on, sh
 
@@ -9,7 +9,8 @@ OWN_DIRECTORY = "/var/lib/copse/own"
 def print_settings(_, steps, member, data_dir=OWN_DIRECTORY):
     steps.cast(m1=member)
     printed = steps.type()[member.host].splitlines()
-    assert "data-dir: " + data_dir in printed and "advertise-client-urls: " + member.client_url in printed, printed
+    assert "data-dir: " + data_dir in printed, printed
+    assert {"advertise-client-urls: " + member.client_url, "address: " + member.host} & set(printed), printed
 
 
 def install(site, steps, archive):
@@ -39,7 +40,9 @@ def go_back(site, steps):
     move_data(site, "install -d -o copse own; mv member own/; echo %s%s >>%s" % (setting, OWN_DIRECTORY, file))
     for host in ADMIN, MACHINE, *site.members:
         on(address_of(host), "tar -x -f /mnt/copse-1.3.0.tar.gz -C /usr/local --strip-components=1 --wildcards '*/lib/*.so*'; ldconfig")
-    steps.cast(texts={"DATA-DIR": OWN_DIRECTORY})
+    steps.cast(texts={"DATA-DIR": OWN_DIRECTORY, "https://0.0.0.0": site.members[0].client_url.split(":")[0] + "://0.0.0.0"},
+               conditions={"if it has `address`": lambda host: succeeds(host, "grep -s ^COPSE_ADDRESS= /etc/default/copse"),
+                           "if it has `join`": lambda host: succeeds(host, "grep -s ^COPSE_JOIN= /etc/default/copse")})
     steps.follow(1, print_settings)
     steps.type(2)
     steps.follow(3, install, "copse-1.3.0.tar.gz")

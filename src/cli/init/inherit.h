@@ -1,0 +1,21 @@
+/* Gives a new copse.yaml the settings that the operator has given all other members, because a
+ * member that lacks one of them, such as trusted-ca-file, may admit whom the others refuse. Pure.
+ */
+#pragma once
+
+#include "cli/init/member_list.h"
+
+/* Another member, and the text of its copse.yaml. */
+struct sibling {
+    const struct planned_member *member;
+    struct buf yaml;
+};
+
+/* Names of settings, separated by commas. The caller frees both. */
+struct inheritance {
+    struct buf taken, differing;
+};
+
+/* `yaml` is what init has written for `m`. */
+struct inheritance inherit_settings(struct buf *yaml, const struct planned_member *m,
+                                    const struct sibling *others, size_t n);

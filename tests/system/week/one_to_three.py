@@ -1,0 +1,45 @@
+#!/usr/bin/env python3
+# suites: slow
+"""doc/one-to-three.md, as it is typed. Scripts stand in for ssh and systemd."""
+import os
+import pathlib
+import sys
+
+from lib import page, quick_passwords
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
+from lib.lan import Impossible, Lan
+
+HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
+AS_ROOT = "copse --endpoints http://10.0.0.1:2379 --username root --password-file root.password "
+
+
+def test_the_page_works_as_typed(lan):
+    steps = page.steps_of(pathlib.Path(os.environ["TOP_SRCDIR"], "doc/one-to-three.md").read_text(encoding="utf-8"))
+    outputs, ended = page.outputs_of(steps, lan.top, lan.environment(), page.SamePorts(), 3 * PATIENCE_S)
+    wrong = [(step.command, output) for step, output in page.wrong_steps(steps, outputs)]
+    assert ended and not wrong, wrong
+    wait_for(lambda: lan.sh(AS_ROOT + "--no-sync get /motd").stdout == "still here\n", "m1 does not catch up", pause_s=0.2)
+    assert "requires user authentication" in lan.sh("copse --endpoints http://10.0.0.3:2379 get /motd").stderr
+
+    first = lan.machines[HOSTS[0]]
+    lan.must("ssh 10.0.0.1 'systemctl stop copse && rm -r /var/lib/copse/* /var/lib/units/copse.log && systemctl start copse'")
+    wait_for(lambda: first.pid("copse") is None, "m1 runs without its data")
+    assert "member.founded" not in first.log("copse"), first.log("copse")
+
+
+def main():
+    quick_passwords.use()
+    with Lan() as lan:
+        (lan.top / "bin/copse").unlink()
+        page.write_patient_copse(lan.top / "bin/copse")
+        try:
+            lan.connect()
+            for host in HOSTS:
+                lan.add(host)
+        except Impossible as why:
+            raise Skipped(why) from why
+        return run(args=[lan])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
