@@ -106,15 +106,18 @@ static int add_peer_url(struct buf *urls, struct span member, bool tls, struct e
     return 0;
 }
 
-/* The other ways to find a cluster are cleared, so that nothing can found one. */
+/* Hosts get the scheme of the own peer URL, which a proxy lacks. The other ways to find a cluster
+ * are cleared, so that nothing can found one. */
 static int take_join(struct options *o, struct err *e)
 {
+    bool tls = OPTIONS_GIVEN(o, initial_advertise_peer_urls)
+                   ? strcasestr(o->initial_advertise_peer_urls, "https://") != NULL
+                   : has_certificate(&o->peer_tls);
     struct buf urls = {0};
     int rv = 0;
 
     for (struct span rest = span_of(o->join); rv == 0 && rest.len > 0;)
-        rv = add_peer_url(&urls, peer_url_trim(span_cut(&rest, ',')), has_certificate(&o->peer_tls),
-                          e);
+        rv = add_peer_url(&urls, peer_url_trim(span_cut(&rest, ',')), tls, e);
     options_replace(&o->join, buf_cstr(&urls));
     options_replace(&o->initial_cluster_state, "existing");
     options_replace(&o->initial_cluster, "");

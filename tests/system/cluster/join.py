@@ -152,6 +152,15 @@ def test_the_wrong_cluster_is_not_joined():
         assert new.join(a, b).ended() == 1 and "belong to different clusters" in new.log()
 
 
+def test_hosts_are_asked_with_the_scheme_of_the_own_peer_url():
+    """Settings from etcd often have --peer-auto-tls beside http URLs, where it has no effect."""
+    with Cluster(2) as c:
+        first, new = c.all
+        add(first.start(), new)
+        new.start("--peer-auto-tls", "--join", "127.0.0.1:%d:%d" % (port(first.url), port(first.peer)))
+        has_all(c)
+
+
 def test_the_list_of_the_state_existing_only_says_whom_to_ask():
     with Cluster(3) as c:
         first, second, third = c.all
