@@ -267,11 +267,13 @@ static void tell_of_waiting(const struct bootstrap *b, const struct systemd *sys
 }
 
 /* For --join: waits without a limit until this member has been added, or is refused. */
-static int wait_until_added(struct bootstrap *b, const struct systemd *systemd, uint64_t log_of,
-                            struct err *e)
+static int wait_until_added(struct bootstrap *b, const struct options *o,
+                            const struct systemd *systemd, uint64_t log_of, struct err *e)
 {
     uint64_t remind_ns = 0;
     int told = 0;
+    if (!OPTIONS_GIVEN(o, initial_advertise_peer_urls))
+        return err_set(e, ERR_USAGE, "--join needs --address: where the others reach this member");
     if (b->n_others == 0)
         return err_set(e, ERR_USAGE,
                        "this member has no data, and --join names no other member to ask: add the "
@@ -316,7 +318,7 @@ static int found_or_join(struct bootstrap *b, const struct options *o,
     int rv;
     if (o->join_peers.n > 0) {
         options_log_join(o);
-        rv = wait_until_added(b, systemd, log_of, e);
+        rv = wait_until_added(b, o, systemd, log_of, e);
     } else {
         rv = is_new(o) ? found(b, e) : be_let_in(b, log_of, e);
     }

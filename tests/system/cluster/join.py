@@ -152,6 +152,15 @@ def test_the_wrong_cluster_is_not_joined():
         assert new.join(a, b).ended() == 1 and "belong to different clusters" in new.log()
 
 
+def test_a_host_without_an_address_is_not_taken_for_a_member_at_localhost():
+    with Cluster(2) as c:
+        first, new = c.all
+        first.start()
+        code, text = copse("serve", "--data-dir", new.data, "--listen-client-urls", new.url, "--advertise-client-urls", new.url,
+                           "--listen-peer-urls", new.peer, "--join", first.peer)
+        assert code == 2 and "--address" in text and "member add" not in text, text
+
+
 def test_hosts_are_asked_with_the_scheme_of_the_own_peer_url():
     """Settings from etcd often have --peer-auto-tls beside http URLs, where it has no effect."""
     with Cluster(2) as c:
