@@ -343,34 +343,49 @@ static bool lists(const struct remote_members *r, uint64_t id)
     return false;
 }
 
-/* A directory that was mistaken for another one: its cluster is not that of the members named. And
- * who was killed while it joined may have a log in which all have gone since: what the others say
- * counts until it has come to its own place. */
+static bool share_a_member(const struct remote_members *a, const struct remote_members *b)
+{
+    for (const struct command_member *m = a->m; m < a->m + a->n; m++)
+        for (const struct command_member *k = b->m; k < b->m + b->n; k++)
+            if (initial_cluster_same_urls(m->peer_urls, m->n_peer_urls, k->peer_urls,
+                                          k->n_peer_urls))
+                return true;
+    return false;
+}
+
+/* Refuses a directory of another cluster than that of the members named. But if one of them knows
+ * this member, and the two clusters have no peer URL in common, the list is only out of date.
+ * A member that was killed while it joined may have a log in which all have gone since: what the
+ * others say counts until it has come to its own place. */
 static int ask_neighbours(struct bootstrap *b, const struct found *f, const struct options *o,
                           struct err *e)
 {
     if (b->n_others == 0 || b->initial.cluster_id == f->cluster_id)
         return 0;
-    struct join_answer *answers = answers_new();
-    unsigned n = ask_others(b, answers);
+    const char *flag = o->join_peers.n > 0 ? "join" : "initial-cluster";
+    struct join_answer *answers = answers_new(), *end = answers + ask_others(b, answers);
     int rv = 0;
-    for (unsigned i = 0; rv == 0 && i < n; i++) {
-        if (answers[i].rv != 0)
-            continue;
-        if (answers[i].remote.cluster_id != f->cluster_id) {
-            rv =
-                err_set(e, ERR_FOREIGN,
-                        "%s holds member %" PRIx64 " of cluster %" PRIx64 ", and %.*s belongs to "
-                        "cluster %" PRIx64 ": give another --data-dir, or the --%s of that member. "
-                        "To join that cluster instead, move the subdirectory member away, and "
-                        "run copse member add there",
-                        o->data_dir, f->member_id, f->cluster_id, (int)answers[i].from.len,
-                        answers[i].from.ptr, answers[i].remote.cluster_id,
-                        o->join_peers.n > 0 ? "join" : "initial-cluster");
-        } else if (b->remote.n == 0 && lists(&answers[i].remote, f->member_id)) {
-            b->remote = answers[i].remote;
-            answers[i].remote = (struct remote_members){.n = 0};
+    for (struct join_answer *a = answers; a < end && b->remote.n == 0; a++) {
+        if (a->remote.cluster_id == f->cluster_id && lists(&a->remote, f->member_id)) {
+            b->remote = a->remote;
+            a->remote = (struct remote_members){.n = 0};
         }
+    }
+    for (const struct join_answer *a = answers; a < end && rv == 0; a++) {
+        if (a->remote.n == 0 || a->remote.cluster_id == f->cluster_id)
+            continue;
+        if (b->remote.n > 0 && !share_a_member(&b->remote, &a->remote))
+            log_warn("bootstrap.stale_list", LOG_S("flag", flag), LOG_SPAN("url", a->from),
+                     LOG_S("reason", "this server belongs to another cluster"),
+                     LOG_S("do", "remove it from that setting"));
+        else
+            rv = err_set(e, ERR_FOREIGN,
+                         "%s holds member %" PRIx64 " of cluster %" PRIx64 ", and %.*s belongs to "
+                         "cluster %" PRIx64 ". If this data is right, stop that server or remove "
+                         "it from --%s. If not, give another --data-dir, or move the subdirectory "
+                         "member away and run copse member add there",
+                         o->data_dir, f->member_id, f->cluster_id, (int)a->from.len, a->from.ptr,
+                         a->remote.cluster_id, flag);
     }
     answers_free(answers);
     if (rv == 0 && b->remote.n > 0)

@@ -145,11 +145,28 @@ def test_the_wrong_cluster_is_not_joined():
         a.start()
         b.start()
         assert b.stop() == 0
-        assert b.join(a).ended() == 1 and "or the --join of that member" in b.log()
+        assert b.join(a).ended() == 1 and "remove it from --join" in b.log()
         b.start()
         add(a, new)
         add(b, new)
         assert new.join(a, b).ended() == 1 and "belong to different clusters" in new.log()
+
+
+def test_a_host_of_join_that_now_serves_another_cluster_stops_nobody():
+    with Cluster(3, member=Host) as c:
+        first, second, reused = c.all
+        first.start()
+        add(first, second)
+        second.join(first).wait_healthy()
+        reused.start()
+        assert second.stop() == 0
+        second.join(*c.all).wait_healthy()
+        assert "bootstrap.stale_list" in second.log()
+
+        # While both clusters count that host as theirs, either could be the one to keep.
+        add(first, reused)
+        assert second.stop() == 0
+        assert second.join(*c.all).ended() == 1 and "stop that server" in second.log()
 
 
 def test_a_host_without_an_address_is_not_taken_for_a_member_at_localhost():
