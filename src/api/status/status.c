@@ -96,8 +96,8 @@ static void add_warnings(struct buf *b, const struct survey *s)
         add_warning(b, "would_found", self->info.name,
                     "was started with the settings of a single server, so it would found a second, "
                     "empty cluster if it lost its data",
-                    "Set initial-cluster-state to existing in its settings. This warning ends at "
-                    "its next start.");
+                    "Set join, or initial-cluster-state to existing, in its settings. This warning "
+                    "ends at its next start.");
     if (s->api->bypasses_cert_auth)
         add_warning(
             b, "plain_url", self->info.name,

@@ -5,6 +5,7 @@
 
 #define VARIABLES "/etc/default/copse"
 #define DATA      "/var/lib/copse"
+#define JOIN_MAX  16 /* as many members as --join takes */
 
 struct steps {
     struct buf *out;
@@ -90,8 +91,9 @@ static void set_join(const struct steps *s, const struct planned_member *m)
     const struct member_list *list = &s->change->after;
     struct buf variable = {0}, command = {0};
 
-    for (const struct planned_member *each = list->members; each < list->members + list->n;
-         each++) {
+    for (size_t i = 0; i < list->n && i < JOIN_MAX; i++) {
+        const struct planned_member *each = &list->members[i];
+
         buf_span(&variable, span_of(variable.len == 0 ? "COPSE_JOIN=" : ","));
         if (each->at.ports[PEER_PORT] == MEMBER_CLIENT_PORT + 1)
             member_address_host(&variable, &each->at);

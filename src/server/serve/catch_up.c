@@ -6,10 +6,16 @@
 
 static void warn_of_open_access(const struct catch_up *c, const struct accounts *accounts)
 {
+    bool has_accounts = c->api->needs_accounts || accounts_enabled(accounts);
+
+    if (c->address_is_open && !has_accounts)
+        log_warn("auth.disabled",
+                 LOG_S("effect", "whoever reaches the client port may read or write every key"),
+                 LOG_S("do", "set a password, as one-to-three.md describes"));
     if (grant_guest_writes_all(accounts))
         log_warn("auth.guest_is_open", LOG_S("effect", GRANT_OPEN_GUEST_EFFECT),
                  LOG_S("do", GRANT_OPEN_GUEST_REMEDY));
-    if (c->peer_port_is_open && (c->api->needs_accounts || accounts_enabled(accounts)))
+    if (c->peer_port_is_open && has_accounts)
         log_warn("auth.peer_port_is_open", LOG_S("urls", c->api->listen_peer_urls),
                  LOG_S("effect", "whoever reaches the peer port can act as a member, and needs no "
                                  "password to read or write every key"),

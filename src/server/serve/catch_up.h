@@ -8,6 +8,7 @@
 struct catch_up {
     struct api *api;
     bool peer_port_is_open;  /* other machines can call it without a certificate */
+    bool address_is_open;    /* --address lets other machines call the client port without TLS */
     atomic_bool has_started; /* the read is under way, or has succeeded */
 };
 

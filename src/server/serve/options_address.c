@@ -102,7 +102,10 @@ static int add_peer_url(struct buf *urls, struct span member, bool tls, struct e
     }
     if (member_address_read(&a, member, JOIN_FORM, e) != 0)
         return err_wrap(e, "--join %.*s", (int)member.len, member.ptr);
-    member_address_url(urls, &a, PEER_PORT, tls);
+    /* Whoever writes HOST:2380 means the usual peer port. */
+    bool names_peer_port = a.ports[CLIENT_PORT] == MEMBER_CLIENT_PORT + 1 &&
+                           span_eq(span_from(member, member.len - strlen(":2380")), SPAN(":2380"));
+    member_address_url(urls, &a, names_peer_port ? CLIENT_PORT : PEER_PORT, tls);
     return 0;
 }
 

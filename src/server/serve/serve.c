@@ -119,7 +119,8 @@ static void warn_of_outgrown_settings(struct server *s)
             LOG_S("reason",
                   "the cluster has other members, but this one was started with the settings of a "
                   "single server. If it lost its data, it would start a second, empty cluster"),
-            LOG_S("do", "set join to the other members, or set initial-cluster-state to existing in its settings"));
+            LOG_S("do", "set join to the other members, or set initial-cluster-state to existing "
+                        "in its settings"));
 }
 
 static void warn_of_new_address(struct server *s)
@@ -405,6 +406,8 @@ static int server_start(struct server *s, struct err *e)
     follow_peer_scheme(s);
     s->catch_up.api = &s->api;
     s->catch_up.peer_port_is_open = listeners_peer_port_is_open(&s->listeners, o);
+    s->catch_up.address_is_open =
+        o->address[0] != '\0' && listeners_client_port_is_plain(&s->listeners);
     rv = metrics_start(&s->metrics, o, &s->listeners.metrics, &s->api, e);
     if (rv != 0)
         goto stop_engine;

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # suites: address
-"""A member with accounts warns if other machines can call its peer port without a certificate. It listens on all addresses for
-that, so the test has a network of its own."""
+"""A member with accounts warns if other machines can call its peer port without a certificate, and one without accounts if --address
+has opened it. It listens on all addresses for that, so the test has a network of its own."""
 import os
 import subprocess
 import sys
@@ -33,6 +33,18 @@ def test_http():
     assert warns("http", "0.0.0.0")
     assert not warns("http", "127.0.0.1")
     assert not warns("http", "0.0.0.0", accounts=False)
+
+
+def test_address_without_accounts():
+    for host, is_open in ("localhost", True), ("127.0.0.1", False):  # for a name, it listens on all addresses
+        server = Member()
+        address = "%s:%d:%s" % (host, server.port, server.peer.rpartition(":")[2])
+        server.words = lambda *_, s=server, a=address: ["serve", "--data-dir", s.data, "--address", a]
+        with server:
+            server.put("/a")
+            if is_open:
+                server.logs("auth.disabled")
+            assert server.stop() == 0 and ("auth.disabled" in server.log()) == is_open
 
 
 def test_https():

@@ -22,6 +22,7 @@ def test_the_page_works_as_typed(lan):
     assert "requires user authentication" in lan.sh("copse --endpoints http://10.0.0.3:2379 get /motd").stderr
 
     first = lan.machines[HOSTS[0]]
+    assert "auth.disabled" not in lan.machines[HOSTS[2]].log("copse")
     lan.must("ssh 10.0.0.1 'systemctl stop copse && rm -r /var/lib/copse/* /var/lib/units/copse.log && systemctl start copse'")
     wait_for(lambda: first.pid("copse") is None, "m1 runs without its data")
     assert "member.founded" not in first.log("copse"), first.log("copse")

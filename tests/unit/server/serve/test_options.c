@@ -430,6 +430,14 @@ TEST(loose_listen_urls)
     }
 }
 
+TEST(join_has_client_ports_except_for_the_usual_peer_port)
+{
+    static const struct row row = {"join", {"--join", "a,b:4379,c:2380,d:2380:12380"}, NULL};
+
+    read_row(&row);
+    ck_assert_str_eq(o.join, "http://a:2380,http://b:4380,http://c:2380,http://d:12380");
+}
+
 TEST(secret_flags_are_overwritten)
 {
     char name[] = "--discovery", joined[] = "-discovery=http://a/token", url[] = "http://a/token";
