@@ -112,10 +112,10 @@ static const struct ctl_command auth_subs[] = {
 };
 
 static const struct opt_def status_defs[] = {
-    {.name = "except",
+    {.name = "without",
      .kind = OPT_TEXT,
      .value_name = "member",
-     .text = "before you stop this member: exit with status 0 only if all others are up"},
+     .text = "before you stop this member: exit with status 0 only if a majority is up without it"},
 };
 
 const struct ctl_command manage_commands[] = {

@@ -112,35 +112,34 @@ static void show_warning(struct span text)
     buf_fini(&line);
 }
 
-/* Tells whether stopping this member is safe. Other problems do not count, because the member that
- * is about to be repaired causes them. */
-static enum exit_status judge_others(const json_t *members, struct span except)
+/* Tells whether the cluster keeps its majority if this member stops. Other problems do not count,
+ * because a member that needs a repair causes them. */
+static enum exit_status judge_without(const json_t *members, const char *name)
 {
-    struct buf down = {0};
+    unsigned voters = 0, others_up = 0;
     bool is_known = false;
 
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *m = json_array_get(members, i);
+        bool votes = !span_eq(node_text(m, "role"), SPAN("standby"));
 
-        if (span_eq(node_text(m, "name"), except) || span_eq(node_text(m, "id"), except)) {
+        voters += votes;
+        if (span_eq(node_text(m, "name"), span_of(name)) ||
+            span_eq(node_text(m, "id"), span_of(name)))
             is_known = true;
-        } else if (!span_eq(node_text(m, "state"), SPAN("up"))) {
-            buf_add(&down, ", ", down.len > 0 ? 2 : 0);
-            add_cell(&down, m, NAME);
-        }
+        else
+            others_up += votes && span_eq(node_text(m, "state"), SPAN("up"));
     }
-    enum exit_status result = down.len > 0 ? EXIT_UNHEALTHY : EXIT_FINE;
-
     fflush(stdout);
     if (!is_known)
-        result = session_refuse("--except names no member of this cluster");
-    else if (down.len > 0)
-        fprintf(stderr, "\nDo not stop %.*s, because other members are not up: %s\n",
-                (int)except.len, except.ptr, buf_cstr(&down));
-    else
-        fprintf(stderr, "\nAll members other than %.*s are up.\n", (int)except.len, except.ptr);
-    buf_fini(&down);
-    return result;
+        return session_refuse("--without names no member of this cluster. If you have already "
+                              "removed it, or it has never started, you can skip this check");
+
+    bool is_majority = others_up > voters / 2;
+
+    fprintf(stderr, "\nWithout %s, the members that are up are %s majority: %u of %u.\n", name,
+            is_majority ? "a" : "no", others_up, voters);
+    return is_majority ? EXIT_FINE : EXIT_UNHEALTHY;
 }
 
 enum exit_status status_run(struct session *s, const struct opts *o)
@@ -165,8 +164,8 @@ enum exit_status status_run(struct session *s, const struct opts *o)
         show(status);
     if (!session_is_etcdctl(s))
         show_warning(node_text(status, "warning"));
-    if (status != NULL && opts_get(o, "except")->set)
-        result = judge_others(json_object_get(status, "members"), span_of(opts_text(o, "except")));
+    if (status != NULL && opts_get(o, "without")->set)
+        result = judge_without(json_object_get(status, "members"), opts_text(o, "without"));
     json_decref(status);
     fail_fini(&f);
     return result;

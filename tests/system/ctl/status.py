@@ -48,18 +48,20 @@ def test_members_fail_one_by_one():
         frozen.kill()
 
 
-def test_except_asks_only_about_the_other_members():
+def test_without_asks_whether_the_others_are_a_majority():
     def without(member):
-        return copse("--no-sync", "--endpoints", c.all[0].url, "status", "--except", member)
+        return copse("--no-sync", "--endpoints", c.all[0].url, "status", "--without", member)
 
     with Cluster(3) as c:
         c.start()
         c.all[2].kill()
         wait_for(lambda: without("m2")[0] == 5 and without("m3")[0] == 0, "m3 is not missed")
         third = next(m["id"] for m in c.all[0].members() if c.all[2].peer in m["peerURLs"])
-        wait_for(lambda: "All members other than %s are up" % third in without(third)[1], "an id is not taken")
+        wait_for(lambda: "are a majority: 2 of 3" in without(third)[1], "an id is not taken")
         status, text = without("m4")
         assert status == 1 and "names no member" in text, text
+        wait_for(lambda: c.all[0].ctl("member", "remove", third, status=None).returncode == 0 or len(c.all[0].members()) == 2, "no removal")
+        wait_for(lambda: (said := without("m2"))[0] == 5 and "are no majority: 1 of 2" in said[1], "one of two passes for a majority")
 
 
 def test_members_go_by_their_names():
