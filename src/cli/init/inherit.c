@@ -3,6 +3,8 @@
 #include "base/mem.h"
 #include "cli/init/settings.h"
 
+#include <ctype.h>
+
 struct setting {
     struct span key, value; /* the value includes the indented lines and list items that follow */
 };
@@ -39,11 +41,13 @@ static struct span value_of(const struct buf *yaml, struct span key)
     return value;
 }
 
-/* Whether this member still has what init writes for the key. */
+/* Whether this member still has what init writes for the key. Each run gives another hash. */
 static bool is_unedited(const struct sibling *other, struct span key)
 {
     struct buf original = {0};
 
+    if (span_eq(key, SPAN("auth-root-hash")))
+        return value_of(&other->yaml, key).len > 0;
     settings_member(&original, other->member, "");
     settings_set_urls(&original, other->member);
 
@@ -53,25 +57,31 @@ static bool is_unedited(const struct sibling *other, struct span key)
     return is_same;
 }
 
+static bool has_word(struct span text, const char *word)
+{
+    size_t len = strlen(word);
+
+    for (size_t at = 0; at + len <= text.len; at++)
+        if (memcmp(text.ptr + at, word, len) == 0 &&
+            (at == 0 || !isalnum((unsigned char)text.ptr[at - 1])) &&
+            (at + len == text.len || !isalnum((unsigned char)text.ptr[at + len])))
+            return true;
+    return false;
+}
+
 /* Whether the other member's setting would be wrong for `m`, even if nobody has another value. */
-static bool is_personal(const struct planned_member *m, const struct sibling *other,
-                        const struct setting *s)
+static bool is_personal(const struct planned_member *m, const struct planned_member *other,
+                        bool is_only_other, const struct setting *s)
 {
     static const char *const keys[] = {"address", "client-urls", "peer-urls", "force-new-cluster"};
-    struct buf url = {0};
-
-    buf_lit(&url, "://");
-    member_address_host(&url, &other->member->at);
-
-    bool is_own = span_contains(s->value, buf_as_span(&url));
 
     for (size_t i = 0; i < CP_COUNT(keys); i++)
-        is_own = is_own || span_contains(s->key, span_of(keys[i]));
-    if (strcmp(m->at.host, other->member->at.host) == 0)
-        is_own =
-            is_own || span_contains(s->key, SPAN("-dir")) || span_contains(s->key, SPAN("-urls"));
-    buf_fini(&url);
-    return is_own;
+        if (span_contains(s->key, span_of(keys[i])))
+            return true;
+    if (is_only_other && (has_word(s->value, other->name) || has_word(s->value, other->at.host)))
+        return true;
+    return strcmp(m->at.host, other->at.host) == 0 &&
+           (has_word(s->key, "dir") || has_word(s->key, "urls"));
 }
 
 static void add_name(struct buf *names, struct span key)
@@ -86,15 +96,14 @@ static void inherit(struct inheritance *result, struct buf *yaml, const struct p
                     const struct sibling *others, size_t n, struct span key)
 {
     const struct setting first = {key, value_of(&others[0].yaml, key)};
-    bool is_edited = false, is_shared = first.value.len > 0;
+    bool is_edited = false, is_shared = true;
 
-    if (span_eq(key, SPAN("name")) || span_eq(key, SPAN("auth-root-hash")) ||
-        span_starts(key, SPAN("initial-cluster")))
+    if (span_eq(key, SPAN("name")) || span_starts(key, SPAN("initial-cluster")))
         return;
     for (const struct sibling *other = others; other < others + n; other++) {
         is_edited = is_edited || !is_unedited(other, key);
         is_shared = is_shared && span_eq(value_of(&other->yaml, key), first.value) &&
-                    !is_personal(m, other, &first);
+                    !is_personal(m, other->member, n == 1, &first);
     }
     if (!is_edited)
         return;
@@ -115,7 +124,8 @@ struct inheritance inherit_settings(struct buf *yaml, const struct planned_membe
     struct inheritance result = {0};
     struct buf all = {0};
 
-    /* The keys of the new file count too, because the operator may have deleted one elsewhere. */
+    /* The keys of the new file count too, because the operator may have deleted one for the others.
+     */
     buf_span(&all, buf_as_span(yaml));
     for (size_t i = 0; i < n; i++)
         buf_printf(&all, "\n%.*s", (int)others[i].yaml.len, others[i].yaml.ptr);

@@ -227,6 +227,9 @@ static int plan_member(struct init *in, size_t number, struct err *e)
                          c->before.n > 0);
     if (lacks_yaml && inherit_from_others(in, m, yaml, e) != 0)
         return e->code;
+    /* The steps copy nothing to a survivor, so a new key here would not be the one that it has. */
+    if (c->kind == CHANGE_REBUILD && number == 0 && !change_is_new_address(c, m))
+        return 0;
     return certify_member(in, m, e);
 }
 

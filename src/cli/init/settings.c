@@ -32,7 +32,8 @@ void settings_set_line(struct buf *text, const char *key, struct buf *value)
         struct span line = span_cut(&rest, '\n');
 
         if (span_starts(line, span_of(key))) {
-            buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
+            if (value->len > 0)
+                buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
             is_set = true;
             in_old_value = is_yaml;
         } else if (line.len == 0 || line.ptr[0] == '#') {
@@ -42,7 +43,7 @@ void settings_set_line(struct buf *text, const char *key, struct buf *value)
             in_old_value = false;
         }
     }
-    if (!is_set)
+    if (!is_set && value->len > 0)
         buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
     buf_fini(&before);
     buf_fini(value);

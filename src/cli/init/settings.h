@@ -10,8 +10,8 @@
     "COPSE_CONFIG_FILE=/etc/copse/copse.yaml\n"
 
 /* Gives each line that begins with `key` this value, or appends such a line. In YAML, where a key
- * ends in a colon, the old value includes the indented lines and list items after it. Frees
- * `value`. */
+ * ends in a colon, the old value includes the indented lines and list items after it. An empty
+ * value deletes those lines. Frees `value`. */
 void settings_set_line(struct buf *text, const char *key, struct buf *value);
 
 /* Appends the lines of copse.yaml that never change. The next two functions set the others. */

@@ -73,14 +73,16 @@ static void copy_files(const struct steps *s, const struct planned_member *m)
 {
     if (!is_service(s, m))
         return;
-    buf_printf(s->out,
-               "\nThe next command keeps any copse.yaml of the host as copse.yaml.old, and prints "
-               "the lines that the new one lacks.\nAdd those that you still need to the file of %s "
-               "in %s before you go on:\n\n"
-               "  ssh %s 'f=/etc/copse/copse.yaml; [ ! -e $f ] || "
-               "{ cp -p --backup=numbered $f $f.old; cat $f; }' | grep -vxFf ",
-               m->name, s->dir, m->at.host);
-    settings_path(s->out, s->dir, m->name, "copse.yaml | grep -v ^initial-cluster || true\n");
+    buf_printf(
+        s->out,
+        "\nThe next command keeps any copse.yaml and ca.pem of the host as *.old, and prints "
+        "the lines that the new files lack.\nAdd the settings or CAs that you still need, "
+        "but no old address, to the files of %s in %s before you go on:\n\n"
+        "  ssh %s 'for f in /etc/copse/copse.yaml /etc/copse/ca.pem; do [ ! -e $f ] || "
+        "{ cp -p --backup=numbered $f $f.old; cat $f; }; done' | grep -vxF -f ",
+        m->name, s->dir, m->at.host);
+    settings_path(s->out, s->dir, m->name, "copse.yaml -f ");
+    settings_path(s->out, s->dir, m->name, "ca.pem | grep -v ^initial-cluster || true\n");
     add_copy_of_all(s, m);
     buf_char(s->out, '\n');
 }
@@ -156,12 +158,12 @@ static void begin(const struct steps *s)
 
     buf_lit(s->out, "Only local files have changed. Run these commands one at a time, and repeat "
                     "each copse status\nuntil it succeeds. If a host has a --wal-dir, follow "
-                    "operate.md instead. If it has a copse\nbefore 1.7.0, follow the manual of "
+                    "operate.md instead. If a host has a copse\nbefore 1.7.0, follow the manual of "
                     "that version.\n");
     buf_lit(s->out, "\n  . ");
     settings_path(s->out, s->dir, "admin", "env\n");
-    if (c->kind == CHANGE_REPLACE || c->kind == CHANGE_MOVE)
-        buf_printf(s->out, "  copse status --except %s\n", c->subject->name);
+    if (c->kind == CHANGE_REPLACE || (c->kind == CHANGE_MOVE && c->before.n >= 3))
+        buf_printf(s->out, "  copse status --without %s\n", c->subject->name);
 }
 
 static void clear_joining_hosts(const struct steps *s)
@@ -181,7 +183,7 @@ static void join(const struct steps *s, const struct planned_member *m)
                m->name);
     if (change_is_new_address(s->change, m))
         on_host(s, m,
-                "[ ! -e " VARIABLES " ] || sed -i.old -E '/^\\s*(COPSE|ETCD)_"
+                "[ ! -e " VARIABLES " ] || sed -i.$(date +%s) -E '/^\\s*(COPSE|ETCD)_"
                 "(NAME|ADDRESS|FORCE|.*(PEER|CLIENT)_URLS)/d' " VARIABLES);
     buf_printf(s->out, "  copse member add %s", m->name);
     add_url(s, m, PEER_PORT);
@@ -263,8 +265,9 @@ static void move_member(const struct steps *s)
             on_host(s, old, "touch " VARIABLES);
             buf_printf(s->out,
                        "  ssh %s tar -c -C / etc/default/copse etc/copse var/lib/copse/member | "
-                       "ssh %s tar -x -C /\n",
+                       "ssh %s tar -x --backup=numbered -C /\n",
                        old->at.host, m->at.host);
+            on_host(s, m, "find /etc/copse /etc/default -name \"*.~*~\"");
             set_data_aside(s, old);
         } else {
             buf_printf(s->out, "  # %s: move its data directory, and leave no copy\n", m->name);
@@ -285,16 +288,11 @@ static void continue_alone(const struct steps *s)
         "\nAll members must be stopped and disabled, as \"The majority is lost\" in "
         "repair.md says.\nThen let %s continue alone. The writes that it lacks are lost:\n\n",
         m->name);
-    if (is_service(s, m)) {
-        buf_lit(s->out, "  scp -p ");
-        add_copy(s, m, "*.pem");
-        buf_char(s->out, '\n');
-    }
     if (change_is_new_address(s->change, m))
         copy_files(s, m);
     else if (is_service(s, m))
         buf_printf(s->out,
-                   "  # %s keeps its copse.yaml. If that has an old address, follow \"Copy a "
+                   "  # %s keeps its files. If they have an old address, follow \"Copy a "
                    "member's files\" in operate.md.\n",
                    m->name);
     set_join(s, m);
@@ -335,9 +333,11 @@ static void create_cluster(const struct steps *s)
     const struct member_list *list = &s->change->after;
 
     if (list->n > 1 && is_service(s, &list->members[0]))
-        buf_lit(s->out, "If the service has run on a machine before, stop it there, and move " DATA
-                        "/member away.\nWith its old data, it would not join the others. Also move "
-                        "its /etc/copse/copse.yaml away, which scp would replace.\n\n");
+        buf_lit(s->out,
+                "If the service has run on a machine before, stop it there, and move " DATA
+                "/member away.\nWith its old data, it would not join the others. Also move away "
+                "its /etc/copse/copse.yaml, which scp would replace,\nand delete any COPSE_JOIN "
+                "from " VARIABLES ", or it would wait for its old cluster.\n\n");
     buf_lit(s->out, "Start the members, in any order. A service needs root:\n\n");
     for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
         if (!is_service(s, m)) {

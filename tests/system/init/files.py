@@ -217,20 +217,24 @@ def test_a_new_member_gets_the_settings_that_the_others_share(top):
     edit("a", shared + "max-memory: 1G\nlog-level: debug\n", without="cert-file: cert.pem\nkey-file: key.pem\n")
     edit("b", "max-memory: 2G\n" + shared, without="cert-file: cert.pem\nkey-file: key.pem\n")
     said, yaml = added("c", "--add", "c=j")
-    assert said == ["cert-file, trusted-ca-file, cors", "key-file, max-memory, log-level"], said
-    assert "\ntrusted-ca-file: ca.pem\n" in yaml and re.search(r"\ncors: ?\n- one\n\n- two\n", yaml) and "max-memory" not in yaml, yaml
+    assert said == ["cert-file, key-file, trusted-ca-file, cors", "max-memory, log-level"], said
+    assert "\ntrusted-ca-file: ca.pem\n" in yaml and re.search(r"\ncors: ?\n- one\n\n- two\n", yaml) and not re.search(r"max-memory|\nkey-file", yaml), yaml
     assert re.findall(r"^cert-file: (.*)", yaml, re.M) == ["public.pem"] and "\nadvertise-client-urls: https://j:2379\n" in yaml, yaml
     os.remove(top + "/p/c/copse.yaml")
     assert added("c", "--replace", "c")[0] == said
+    for member in "abc":
+        file = pathlib.Path(top, "p", member, "copse.yaml")
+        file.write_text(re.sub(r"auth-root-hash:.*", "", file.read_text("utf-8-sig")), "ascii")
+    assert "auth-root-hash:" not in added("d", "--add", "d=l")[1]
 
 
 def test_a_new_member_gets_nothing_that_belongs_to_the_only_other(top):
     for directory, host, expected in ("p", "i", ["data-dir"]), ("q", "h:4379", []):
         init(top, directory, "a=h")
         with open(os.path.join(top, directory, "a/copse.yaml"), "a", encoding="ascii") as yaml:
-            yaml.write("data-dir: /srv/copse\nlisten-metrics-urls: http://h:9379\nforce-new-cluster: true\n")
-        assert "listen-metrics-urls, force-new-cluster\n" in init(top, directory, "--add", "b=" + host).stdout
-        assert re.findall(r"^(data-dir|listen-metrics|force)", contents(top)[directory + "/b/copse.yaml"], re.M) == expected
+            yaml.write("data-dir: /srv/copse\nlisten-metrics-urls: http://h:9379\nforce-new-cluster: true\ncrl-file: /etc/a.crl\n")
+        assert "listen-metrics-urls, force-new-cluster, crl-file\n" in init(top, directory, "--add", "b=" + host).stdout
+        assert re.findall(r"^(data-dir|listen-metrics|force|crl)", contents(top)[directory + "/b/copse.yaml"], re.M) == expected
 
 
 def check_members(top, **hosts):
@@ -300,6 +304,12 @@ def test_files_that_were_lost_with_their_host_are_written_again(top):
         check_members(top, a="h", b="i", c="j")
         assert set(contents(top)) == files and cluster_of(top, "c") == "abc"
         assert openssl(top, "pkey -pubout -in p/c/key.pem") == openssl(top, "x509 -noout -pubkey -in p/c/cert.pem")
+
+
+def test_a_survivor_gets_no_other_key(top):
+    init(top, "p", "a=h", "b=i", "c=j")
+    os.remove(top + "/p/a/key.pem")
+    assert "scp" not in init(top, "p", "--rebuild", "a").stdout and not os.path.exists(top + "/p/a/key.pem")
 
 
 def test_removals_are_named_and_leave_a_link(top):

@@ -48,15 +48,18 @@ def set_up(lan):
 def test_a_rebuild_keeps_the_settings_of_the_hosts(lan):
     """The manual of 1.4.0 has left a list of all three members in the variables of m2."""
     set_up(lan)
+    lan.must("copse init other unused=localhost")
     lan.write("10.0.0.2/etc/default/copse", 'ETCD_NAME="m2"\nETCD_INITIAL_CLUSTER_STATE="existing"\n'
               'ETCD_INITIAL_CLUSTER="m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380,m3=https://10.0.0.3:2380"\n')
     for host in HOSTS:
         lan.must("ssh %s 'systemctl disable --now copse'" % host)
     for host in HOSTS[0], HOSTS[2]:
         lan.must("ssh %s 'echo %s >>/etc/copse/copse.yaml'" % (host, OWN_LINE))
-    survivor = lan.must("ssh 10.0.0.1 cat /etc/copse/copse.yaml")
-    assert type_steps(lan, "--rebuild m1 m2 m3").splitlines().count(OWN_LINE) == 1
-    assert lan.must("ssh 10.0.0.1 cat /etc/copse/copse.yaml") == survivor
+        lan.must("ssh %s 'cat >>/etc/copse/ca.pem' <other/ca.pem" % host)
+    survivor = lan.must("ssh 10.0.0.1 'cat /etc/copse/*.*'")
+    printed = type_steps(lan, "--rebuild m1 m2 m3").splitlines()
+    assert printed.count(OWN_LINE) == 1 and lan.must("sed -n 4p other/ca.pem").strip() in printed, printed
+    assert lan.must("ssh 10.0.0.1 'cat /etc/copse/*.*'") == survivor
     assert OWN_LINE in lan.must("ssh 10.0.0.3 cat /etc/copse/copse.yaml.old")
     assert as_root(lan, "copse --no-sync --endpoints https://10.0.0.3:2379 get --quorum /a").stdout == "1\n"
 
@@ -66,7 +69,7 @@ def test_the_replacement_of_the_wrong_member_stops_at_its_first_step(lan):
     lan.machines["10.0.0.3"].power_off()
     check = re.findall(r"^  (.*)", lan.must("cp -r prod copy && copse init copy --replace m2"), re.M)[1]
     wait_for(lambda: as_root(lan, check).returncode == 5, "the check passes", pause_s=0.2)
-    assert "Do not stop m2, because other members are not up: m3" in as_root(lan, check).stderr
+    assert "Without m2, the members that are up are no majority" in as_root(lan, check).stderr
     type_steps(lan, "--replace m3")
     assert as_root(lan, "copse --no-sync --endpoints https://10.0.0.3:2379 get --quorum /a").stdout == "1\n"
 

@@ -75,7 +75,7 @@ def test_remove(top):
 
 
 def test_move(top):
-    compare(top, THREE, written("move-member", [], cast={"copy-files": [(2, 5)]}))
+    compare(top, THREE, written("move-member", ["with three or more members"], cast={"copy-files": [(2, 5)]}))
 
 
 def test_replace(top):

@@ -97,7 +97,7 @@ def copy_settings(site, member, prefix):
 
 @procedure("peer-tls", when=lambda site: not has_tls(site.members[0].peer_url))
 def peer_tls(site, steps):
-    steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site), "with three or more members": len(site.members) >= 3})
+    steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site)})
     steps.type(1)
     steps.follow(2, make_certificates)
     one_at_a_time(site, steps, 3, 4)

@@ -40,7 +40,7 @@ def go_back(site, steps):
     move_data(site, "install -d -o copse own; mv member own/; echo %s%s >>%s" % (setting, OWN_DIRECTORY, file))
     for host in ADMIN, MACHINE, *site.members:
         on(address_of(host), "tar -x -f /mnt/copse-1.3.0.tar.gz -C /usr/local --strip-components=1 --wildcards '*/lib/*.so*'; ldconfig")
-    steps.cast(texts={"DATA-DIR": OWN_DIRECTORY, "https://0.0.0.0": site.members[0].client_url.split(":")[0] + "://0.0.0.0"},
+    steps.cast(texts={"DATA-DIR": OWN_DIRECTORY, "http://0.0.0.0": site.members[0].client_url.split(":")[0] + "://0.0.0.0"},
                conditions={"if it has `address`": lambda host: succeeds(host, "grep -s ^COPSE_ADDRESS= /etc/default/copse"),
                            "if it has `join`": lambda host: succeeds(host, "grep -s ^COPSE_JOIN= /etc/default/copse")})
     steps.follow(1, print_settings)
