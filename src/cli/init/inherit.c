@@ -124,8 +124,7 @@ struct inheritance inherit_settings(struct buf *yaml, const struct planned_membe
     struct inheritance result = {0};
     struct buf all = {0};
 
-    /* The keys of the new file count too, because the operator may have deleted one for the others.
-     */
+    /* The keys of the new file count too, because the others may all lack one. */
     buf_span(&all, buf_as_span(yaml));
     for (size_t i = 0; i < n; i++)
         buf_printf(&all, "\n%.*s", (int)others[i].yaml.len, others[i].yaml.ptr);

@@ -1,6 +1,6 @@
 /* Gives a new copse.yaml the settings that the operator has given all other members, because a
- * member that lacks one of them, such as trusted-ca-file, may admit whom the others refuse. Pure.
- */
+ * member that lacks one of them, such as trusted-ca-file, may admit clients that the others refuse.
+ * Pure. */
 #pragma once
 
 #include "cli/init/member_list.h"

@@ -156,14 +156,18 @@ static void begin(const struct steps *s)
 {
     const struct planned_change *c = s->change;
 
-    buf_lit(s->out, "Only local files have changed. Run these commands one at a time, and repeat "
-                    "each copse status\nuntil it succeeds. If a host has a --wal-dir, follow "
-                    "operate.md instead. If a host has a copse\nbefore 1.7.0, follow the manual of "
-                    "that version.\n");
+    buf_lit(s->out,
+            "Only local files have changed. Run these commands one at a time, and repeat "
+            "each copse status\nuntil all members are up. If a host has a --wal-dir, follow "
+            "operate.md instead. If a host has a copse\nbefore 1.7.0, follow the manual of "
+            "that version.\n");
     buf_lit(s->out, "\n  . ");
     settings_path(s->out, s->dir, "admin", "env\n");
     if (c->kind == CHANGE_REPLACE || (c->kind == CHANGE_MOVE && c->before.n >= 3))
-        buf_printf(s->out, "  copse status --without %s\n", c->subject->name);
+        buf_printf(s->out,
+                   "\nGo on only if the next command finds a majority, even though %s may be "
+                   "down:\n\n  copse status --without %s\n",
+                   c->subject->name, c->subject->name);
 }
 
 static void clear_joining_hosts(const struct steps *s)
@@ -254,6 +258,7 @@ static void move_member(const struct steps *s)
     const struct member_list *list = &s->change->after;
     const struct planned_member *old = s->change->subject, *m = &list->members[list->n - 1];
 
+    buf_printf(s->out, "\nRecord the new address of %s, and stop it:\n\n", m->name);
     /* The update cuts the member off before it could respond, unless it is the only one. */
     update_peer_url(s, list->n > 1 ? &list->members[0] : old, m);
     stop(s, old);
