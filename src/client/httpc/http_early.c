@@ -1,6 +1,7 @@
 /* http_early: a server may refuse a large request without reading it, and close the connection. If
  * libcurl writes at that moment, it fails without a look at the response. The kernel still has
- * that, so we read it before the socket is closed. With TLS we could not, and ask first instead. */
+ * that, so we read it before the socket is closed. With TLS we could not, and ask first instead.
+ * If libcurl has already read a part of the status line, the user sees only the failed write. */
 #include "base/num.h"
 #include "client/httpc/http_priv.h"
 

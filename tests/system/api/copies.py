@@ -345,6 +345,7 @@ class Pages(Mock):
     def __init__(self, pages, changes=0):
         self.pages, self.changes, self.seen = pages, changes, []
         self.raw, self.raw_closes = None, True  # what a change gets instead; whether the connection ends then
+        self.piece_bytes = 7  # RAW is sent in such pieces
         self.ended = threading.Event()  # until it is set, the connection stays open after RAW
         self.ended.set()
         self.lock = threading.Lock()
@@ -362,8 +363,8 @@ class Pages(Mock):
             self.seen.append(request.path)
             lost = len(self.seen) > self.changes
         if self.raw is not None:
-            for at in range(0, len(self.raw), 7):
-                request.wfile.write(self.raw[at:at + 7])
+            for at in range(0, len(self.raw), self.piece_bytes):
+                request.wfile.write(self.raw[at:at + self.piece_bytes])
             self.ended.wait(PATIENCE_S)
             request.close_connection = self.raw_closes
         elif lost:
@@ -469,6 +470,8 @@ def test_refused_before_it_was_sent():
             mock.raw, mock.reads_bodies = b"HTTP/1.1 413 x\r\nContent-Length: 5\r\nConnection: close\r\n\r\nlarge", False
             if lingers:
                 mock.ended.clear()
+            else:  # if the reset comes after a part of a line, that part is lost inside libcurl
+                mock.piece_bytes = len(mock.raw)
             _, messages = client(mock.url, "import", text='{"key":"/k","value":"%s"}\n' % ("v" * 8000000), status=4)
             mock.ended.set()
             assert "status 413: large" in messages and len(mock.seen) == 1, (lingers, messages, mock.seen)
