@@ -2,6 +2,7 @@
  * the server, etcdctl the client. A first word etcd or etcdctl counts as such a link. */
 #include "base/env.h"
 #include "base/name_service.h"
+#include "base/voice.h"
 #include "commands/complete.h"
 #include "commands/ctl.h"
 #include "server/serve/options_show.h"
@@ -57,6 +58,7 @@ int main(int argc, char **argv)
     }
     const char *called = argc > 0 ? basename(argv[0]) : "copse";
     const char *word = argc > 1 ? argv[1] : "";
+    voice_set(is(called, "etcd", "etcdctl") ? VOICE_ETCD : VOICE_PLAIN);
     if (strcmp(word, "__complete") == 0) {
         complete_print(argv + 2, argc - 2, options_next_flag);
         return end(0);

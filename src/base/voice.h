@@ -1,0 +1,13 @@
+/* The two wordings of messages. Under the names etcd and etcdctl, the program words its errors as
+ * those programs do, because scripts match them. Under any other name, it uses plain words.
+ * The voice chooses only words: session_is_etcdctl tells where a command behaves differently. */
+#pragma once
+
+enum voice { VOICE_PLAIN, VOICE_ETCD };
+
+/* Applies to the whole process, so call it only while there is no other thread. */
+void voice_set(enum voice voice);
+enum voice voice_get(void);
+
+/* Chooses one of two texts. As a macro, it lets the compiler check both as formats of printf. */
+#define VOICE(plain, etcd) (voice_get() == VOICE_PLAIN ? (plain) : (etcd))
