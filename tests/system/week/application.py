@@ -1,4 +1,4 @@
-"""The application of doc/guide.md. It reads its settings once, needs two seconds to start, and fails without its directory."""
+"""The application of doc/deliver-from-git.md. It reads its settings once, needs two seconds to start, and fails without its directory."""
 import contextlib
 import os
 import signal

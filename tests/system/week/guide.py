@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # suites: slow long
-"""doc/guide.md, as it is typed. Scripts stand in for ssh and systemd here, so the sections that need the real ones are left to
-tools/try-systemd."""
+"""doc/deliver-from-git.md, as it is typed. Scripts stand in for ssh and systemd here, so the sections that need the real ones are
+left to tools/try-systemd."""
 import collections
 import os
 import pathlib
@@ -26,7 +26,7 @@ GIT = {"GIT_CONFIG_GLOBAL": "/dev/null", "GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_E
 
 
 def read_guide():
-    return pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "guide.md").read_text(encoding="utf-8")
+    return pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "deliver-from-git.md").read_text(encoding="utf-8")
 
 
 def application_answers(host):
@@ -60,7 +60,7 @@ def type_guide(text, directory, env):
         visitor.join()
     wrong = page.wrong_steps(steps, outputs)
     for step, output in wrong:
-        print("guide.md:%d: $ %s\n%s--- instead of\n%s" % (step.line, step.command, output, step.output))
+        print("deliver-from-git.md:%d: $ %s\n%s--- instead of\n%s" % (step.line, step.command, output, step.output))
     assert ended and not wrong, "%d of %d commands print something else" % (len(wrong), len(steps))
     web1_down, web2_down, both_down = served_by[("web2",)], served_by[("web1",)], served_by[()]
     print(f"visits: {served_by.total()}, with web1 down: {web1_down}, with web2 down: {web2_down}, with both down: {both_down}")
