@@ -118,7 +118,7 @@ void api_no_room(struct api_reply *out, bool for_good)
         api_error(out, V2_NO_MEMORY, SPAN("ask for less at a time, or raise --max-memory"), 0);
         return;
     }
-    api_try_later(out, "etcdserver: too many requests");
+    api_try_later(out, V2_TOO_MANY_REQUESTS);
     out->lacks = LACKS_A_HOLD;
 }
 

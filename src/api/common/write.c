@@ -11,10 +11,8 @@
 #define HEARTBEAT_TTL_S (UINT64_C(365) * 86400)
 /* No transaction that the store accepts needs more, so counting can stop here. */
 #define NEED_BYTES_MAX (8 * ((uint64_t)LIMIT_TXN_ANSWER_BYTES + 2 * (uint64_t)LIMIT_FORM_BYTES))
-/* Clients match its beginning: see REPLY_TOO_MANY and REPLY_NO_FREE_MEMORY. */
 #define NO_ROOM_NOW                                                                                \
-    "etcdserver: too many requests for the free memory of a member: retry, write less at a "       \
-    "time, or raise --max-memory"
+    V2_NO_FREE_MEMORY " of a member: retry, write less at a time, or raise --max-memory"
 
 /* What no member can read would end them all, at each start again: it must not reach the log. */
 static bool is_readable(const struct blob *command)

@@ -48,7 +48,7 @@ static void list(const struct api_call *call, struct found *found, const struct 
         more = render_get_more(g, body, WHOLE_BYTES_MAX);
     render_get_free(g);
     if (more)
-        api_try_later(&out->reply, "etcdserver: too many requests");
+        api_try_later(&out->reply, V2_TOO_MANY_REQUESTS);
 }
 
 /* Obeys If-Match and If-None-Match. Returns true if the reply needs its body. */
@@ -95,8 +95,8 @@ static void show(const struct api_call *call, struct found *found, const struct 
         list(call, found, k, out);
     } else if (view.value.len > MEMORY_HOLD_SMALL &&
                !memory_has_room(call->api->memory, jsonw_str_bytes(view.value))) {
-        api_try_later(&out->reply, "etcdserver: too many requests for the free memory: retry, add "
-                                   "the parameter raw, or raise --max-memory");
+        api_try_later(&out->reply, V2_NO_FREE_MEMORY
+                      ": retry, add the parameter raw, or raise --max-memory");
         out->reply.lacks = LACKS_A_HOLD;
     } else {
         render_get_node(&out->reply.body, found->node, k->path,

@@ -167,7 +167,7 @@ static void make(const struct api_call *call, struct buf *path, uint64_t size,
     }
     atomic_store(&t->holders, 1);
     release(t);
-    api_try_later(&out->reply, "etcdserver: too many requests");
+    api_try_later(&out->reply, V2_TOO_MANY_REQUESTS);
 }
 
 void new_token_handle(const struct api_call *call, struct api_result *out)

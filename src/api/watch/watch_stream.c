@@ -93,7 +93,7 @@ void watch_stream_fail(struct watch_stream *s, enum v2_code code, const char *ca
 
 void watch_stream_fail_busy(struct watch_stream *s)
 {
-    watch_stream_fail(s, V2_RAFT_INTERNAL, WATCH_TOO_MANY);
+    watch_stream_fail(s, V2_RAFT_INTERNAL, V2_TOO_MANY_REQUESTS);
     s->head.is_busy = true;
 }
 

@@ -34,8 +34,6 @@ enum watch_reset_reason {
     RESET_REASONS
 };
 
-#define WATCH_TOO_MANY "etcdserver: too many requests"
-
 enum watch_phase { WATCH_RESET, WATCH_STATE, WATCH_CATCH_UP, WATCH_ASKED, WATCH_LIVE, WATCH_ENDED };
 
 /* What a stream needs to go on. */

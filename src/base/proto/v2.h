@@ -44,3 +44,8 @@ enum v2_method {
     V2_M_OPTIONS,
     V2_M_OTHER,
 };
+
+/* Causes of error 300. copse's client retries a request if the cause begins with these words, also
+ * in earlier releases, so they must never change. */
+#define V2_TOO_MANY_REQUESTS "etcdserver: too many requests"
+#define V2_NO_FREE_MEMORY    V2_TOO_MANY_REQUESTS " for the free memory"

@@ -75,8 +75,8 @@ static enum fail_cause cause_of_words(int code, struct span reason)
         enum fail_cause cause;
     } refusals[] = {
         {"etcdserver: the log has no room", FAIL_UNAVAILABLE},
-        {"etcdserver: too many requests for the free memory", FAIL_BUSY_MEMORY},
-        {"etcdserver: too many requests", FAIL_BUSY},
+        {V2_NO_FREE_MEMORY, FAIL_BUSY_MEMORY},
+        {V2_TOO_MANY_REQUESTS, FAIL_BUSY},
         {"re-configuration failed", FAIL_REFUSED},
         {"unhealthy cluster", FAIL_REFUSED},
     };

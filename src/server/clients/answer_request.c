@@ -82,7 +82,7 @@ static void propose(struct request *k, struct proposal *p)
 
     p->code = V2_RAFT_INTERNAL;
     buf_clear(&p->cause);
-    buf_lit(&p->cause, CAUSE_TOO_MANY);
+    buf_lit(&p->cause, V2_TOO_MANY_REQUESTS);
     api_write_reply(&p, &r);
     if (!r.changed) /* /new has already proposed the first of its two writes */
         reply_try_later(&r);
@@ -109,7 +109,7 @@ static void confirm(struct request *k, struct quorum_read *read)
     struct api_result r;
 
     read->code = V2_RAFT_INTERNAL;
-    buf_lit(&read->cause, CAUSE_TOO_MANY);
+    buf_lit(&read->cause, V2_TOO_MANY_REQUESTS);
     api_read_reply(w->server->api, w->loop.number, &rq, &read, &r);
     CP_ASSERT(r.outcome == API_REPLY);
     reply_try_later(&r.reply);
@@ -136,7 +136,7 @@ static void prove(struct request *k, struct secret *s)
     if (guard_ask(k->worker->server->api->guard, s))
         k->worker->loop.awaited++;
     else
-        reply_unavailable(k, CAUSE_TOO_MANY);
+        reply_unavailable(k, V2_TOO_MANY_REQUESTS);
 }
 
 /* A slow client keeps its response in memory, so that needs a claim. An event is in memory anyway,
@@ -149,7 +149,7 @@ static void claim_reply(struct request *k, struct api_reply *r)
     if (memory_claim(&k->work_memory, (struct memory_need){POOL_READS, r->body.len, 0}))
         return;
     api_reply_fini(r);
-    api_error(r, V2_RAFT_INTERNAL, SPAN(CAUSE_TOO_MANY), 0);
+    api_error(r, V2_RAFT_INTERNAL, SPAN(V2_TOO_MANY_REQUESTS), 0);
     reply_try_later(r);
     r->lacks = LACKS_ITS_CLAIM;
 }
@@ -242,7 +242,7 @@ void answer_request(struct request *k)
         r.status = 503; /* nothing was done, and another address may serve the request */
         reply_send(k, &r);
     } else if (k->crowded_out) {
-        reply_unavailable(k, CAUSE_TOO_MANY);
+        reply_unavailable(k, V2_TOO_MANY_REQUESTS);
     } else {
         handle(k);
     }

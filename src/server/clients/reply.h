@@ -4,8 +4,7 @@
 
 #include "server/clients/request.h"
 
-#define CAUSE_TOO_MANY WATCH_TOO_MANY
-#define CAUSE_STOPPED  "etcdserver: server stopped"
+#define CAUSE_STOPPED "etcdserver: server stopped"
 
 void reply_send(struct request *k, struct api_reply *r);
 /* Chunked whatever the size: the reply of a watch whose only event is already there. */

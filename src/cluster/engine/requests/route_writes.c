@@ -16,8 +16,6 @@
 #define RETRY_MS   20
 #define FOREIGN_MS 1000 /* a forwarded write waits for admission; then it goes back */
 
-#define CAUSE_BUSY "etcdserver: too many requests"
-
 void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission)
 {
     *w = (struct writes){.env = env, .admission = admission, .forwarding.session = rand_u64()};
@@ -58,7 +56,7 @@ void writes_add(struct writes *w, struct proposal *p)
 {
     struct blob *command = p->command;
     if (w->batch.n >= LIMIT_ENGINE_MAIL) {
-        writes_fail(w, p, CAUSE_BUSY);
+        writes_fail(w, p, V2_TOO_MANY_REQUESTS);
         return;
     }
     struct ticket t = {.origin = w->env->self, .request = pending_writes_add(&w->waiting, p)};
