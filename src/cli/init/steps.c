@@ -225,7 +225,7 @@ static void prepare_addition(const struct steps *s)
                    "lost its data:\n\n",
                    first->name);
         if (!s->change->cluster_exists) {
-            buf_lit(s->out, "  sed -i '/^initial-cluster-state:/s/new/existing/' ");
+            buf_lit(s->out, "  sed -i -E 's/(initial-cluster-state\\W+)new/\\1existing/' ");
             settings_path(s->out, s->dir, first->name, "copse.yaml\n");
         }
         set_join(s, first);
