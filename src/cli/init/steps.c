@@ -6,6 +6,8 @@
 #define VARIABLES "/etc/default/copse"
 #define DATA      "/var/lib/copse"
 #define JOIN_MAX  16 /* as many members as --join takes */
+/* Keeps the file $f of a host as $f.old, and prints it. */
+#define KEEP_FILE "[ ! -e $f ] || { cp -p --backup=numbered $f $f.old; cat $f; }"
 
 struct steps {
     struct buf *out;
@@ -78,8 +80,8 @@ static void copy_files(const struct steps *s, const struct planned_member *m)
         "\nThe next command keeps any copse.yaml and ca.pem of the host as *.old, and prints "
         "the lines that the new files lack.\nAdd the settings or CAs that you still need, "
         "but no old address, to the files of %s in %s before you go on:\n\n"
-        "  ssh %s 'for f in /etc/copse/copse.yaml /etc/copse/ca.pem; do [ ! -e $f ] || "
-        "{ cp -p --backup=numbered $f $f.old; cat $f; }; done' | grep -vxF -f ",
+        "  ssh %s 'for f in /etc/copse/copse.yaml /etc/copse/ca.pem; do " KEEP_FILE
+        "; done' | grep -vxF -f ",
         m->name, s->dir, m->at.host);
     settings_path(s->out, s->dir, m->name, "copse.yaml -f ");
     settings_path(s->out, s->dir, m->name, "ca.pem | grep -v ^initial-cluster || true\n");
@@ -341,8 +343,8 @@ static void create_cluster(const struct steps *s)
         buf_lit(s->out,
                 "If the service has run on a machine before, stop it there, and move " DATA
                 "/member away.\nWith its old data, it would not join the others. Also move away "
-                "its /etc/copse/copse.yaml, which scp would replace,\nand delete any COPSE_JOIN "
-                "from " VARIABLES ", or it would wait for its old cluster.\n\n");
+                "its copse.yaml and ca.pem in /etc/copse, which scp would replace,\nand delete "
+                "any COPSE_JOIN from " VARIABLES ", or it would wait for its old cluster.\n\n");
     buf_lit(s->out, "Start the members, in any order. A service needs root:\n\n");
     for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
         if (!is_service(s, m)) {
@@ -364,6 +366,8 @@ static void create_cluster(const struct steps *s)
             " safe: it has root's password and the key of the certificate authority (CA).\n");
 }
 
+/* The renewed CA differs from the old one in most lines, so only a count shows that the operator
+ * has added another CA on the host. */
 static void renew(const struct steps *s)
 {
     const struct member_list *list = &s->change->after;
@@ -372,10 +376,17 @@ static void renew(const struct steps *s)
     for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
         if (!is_service(s, m))
             continue;
+        buf_printf(s->out,
+                   "The next command keeps the host's ca.pem as ca.pem.old, and counts the CAs "
+                   "in it and in the new file.\nIf the first number is higher, add the CAs that "
+                   "you still need to the new file before you go on:\n\n"
+                   "  ssh %s 'f=/etc/copse/ca.pem; " KEEP_FILE "' | grep -c BEGIN - ",
+                   m->at.host);
+        settings_path(s->out, s->dir, m->name, "ca.pem\n");
         buf_lit(s->out, "  scp ");
         settings_path(s->out, s->dir, m->name, "cert.pem ");
         add_copy(s, m, "ca.pem");
-        buf_char(s->out, '\n');
+        buf_lit(s->out, "\n\n");
     }
 }
 

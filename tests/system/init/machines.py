@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""Members that the unit starts on machines of their own: the example of doc/operate.md as it is typed, and two mistakes."""
+"""Members that the unit starts on machines of their own: the example of doc/operate.md as it is typed, a renewal, and two mistakes."""
 import contextlib
 import os
 import pathlib
@@ -36,6 +36,16 @@ def test_the_example_works_as_typed(lan):
         assert lan.sh("ssh %s systemctl stop copse" % host).returncode == 0, lan.machines[host].log("copse")
 
 
+def test_a_renewal_keeps_a_ca_that_was_added_on_a_host(lan):
+    lan.must("copse init renewed m1=10.0.0.7 && copse init other unused=localhost")
+    before = lan.must("cat renewed/m1/ca.pem other/ca.pem")
+    lan.write("10.0.0.7/etc/copse/ca.pem", before)
+    counts, _ = map(lan.must, re.findall(r"^  (\S.*)", lan.must("copse init renewed --renew"), re.M))
+    assert re.findall(r":(\d)$", counts, re.M) == ["2", "1"], counts
+    assert lan.must("ssh 10.0.0.7 cat /etc/copse/ca.pem.old") == before
+    assert lan.must("ssh 10.0.0.7 cat /etc/copse/ca.pem") == lan.must("cat renewed/m1/ca.pem")
+
+
 def test_the_unit_warns_of_settings_that_it_does_not_read(lan):
     def restart_warns():
         lan.must("ssh 10.0.0.4 'systemctl stop copse && rm -f /var/lib/units/copse.log && systemctl start copse'")
@@ -67,7 +77,7 @@ def test_a_server_with_default_settings_is_told_how_to_grow(lan):
     wait_for(lambda: lan.sh(client + "member update default http://10.0.0.5:2380").returncode == 0, "no update", pause_s=0.2)
     start("10.0.0.6", *added.stdout.replace("localhost", "10.0.0.5").splitlines()[2:])
     wait_for(lambda: lan.sh(client + "status").stdout.startswith("2 of 2 members up"), "m2 does not join", pause_s=0.2)
-    assert "loopback" not in lan.sh(client + "member add m3 http://10.0.0.7:2380").stderr
+    assert "loopback" not in lan.sh(client + "member add m3 http://10.0.0.8:2380").stderr
 
 
 def main():
@@ -76,7 +86,7 @@ def main():
             lan.connect()
             for host, address in HOSTS.items():
                 lan.add(host, address)
-            for host in "10.0.0.4", "10.0.0.5", "10.0.0.6":
+            for host in "10.0.0.4", "10.0.0.5", "10.0.0.6", "10.0.0.7":
                 lan.add(host)
         except Impossible as why:
             raise Skipped("cannot make the machines: %s" % why)
