@@ -1,15 +1,15 @@
 """Reads the procedures of the manual: numbered steps that a test types on the hosts that they name.
 
     <!-- procedure NAME -->
-    1. **On `m1`, after `copse init`**, wait until the member is up:
+    1. **On `m1`, after `copse init`**, wait until this says `3 of 3 members up`:
 
        ```sh
        copse status
        ```
 
 The last bold phrase before a block of `sh` names its hosts, and after commas its conditions. If the text before the block says
-"wait until", the block is repeated until it succeeds. A step without a block links to another procedure. The procedure ends
-at the first line that is neither indented nor a step."""
+"wait until", the block is repeated until it succeeds. After "this says" or "this prints" comes a part of its output. A step without
+a block links to another procedure. The procedure ends at the first line that is neither indented nor a step."""
 import dataclasses
 import os
 import pathlib
@@ -26,6 +26,7 @@ class Block:
     conditions: list
     waits: bool
     command: str  # empty in a step that only links to another procedure
+    says: str = ""
 
 
 @dataclasses.dataclass
@@ -33,6 +34,7 @@ class Step:
     number: int
     blocks: list
     links: list
+    text: str  # on one line
 
 
 def place_of(prose):
@@ -49,14 +51,15 @@ def step_of(number, text):
         if language == "sh":
             place = place_of(prose) or place
             assert place, "step %d names no host: %s" % (number, prose)
-            blocks.append(Block(place[0], place[1:], "wait until" in prose.lower(), textwrap.dedent(content)))
+            says = re.search(r"[Tt]his (?:says|prints) `([^`]+)`", prose)
+            blocks.append(Block(place[0], place[1:], "wait until" in prose.lower(), textwrap.dedent(content), says[1] if says else ""))
             prose = ""
     links = re.findall(r"\]\(([^)]+)\)", text)
     if not blocks:
         assert links, "step %d has neither a command nor a link: %s" % (number, text)
         hosts, *conditions = place_of(prose + " ".join(rest.split())) or ["your computer"]
         blocks.append(Block(hosts, conditions, False, ""))
-    return Step(number, blocks, links)
+    return Step(number, blocks, links, " ".join(text.split()))
 
 
 def procedures_of(text):
@@ -89,6 +92,11 @@ class Manual:
 
     def steps(self, name):
         return self.procedures[name][1]
+
+    def repeated(self, name):
+        """Returns the numbers of the steps that the last step says to repeat for the next member."""
+        first, last = re.search(r"repeat steps (\d+) to (\d+)", self.steps(name)[-1].text).groups()
+        return range(int(first), int(last) + 1)
 
     def linked(self, name, number):
         """Returns the name of the procedure that a step links to."""

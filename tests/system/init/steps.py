@@ -14,95 +14,138 @@ from lib.member import environment
 from lib.procedure import Manual
 
 MANUAL = Manual()
-HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "the new host": [5], "each other member": [2, 3], "each machine": [], "your computer": [None]}
-NEW = "if its host has had another name or address"
+PAGES = "operate.md", "repair.md", "security.md", "secure-later.md"
+HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2], "the new host": [5], "each other member": [2, 3],
+         "each machine": [], "your computer": [None]}
+TRUE = {"with three or more members", "if the host still exists", "if the address of `m1` is new", "if its address is new",
+        "if it had another name or address", "for each member"}
+THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
 
 
-def recast(words, number, host):
-    """The linked procedures have m3 as their example, but the list of all members stays."""
-    return [word if "COPSE_JOIN" in word else word.replace("m3", "m%d" % number).replace("10.0.0.3", "10.0.0.%d" % host) for word in words]
-
-
-def written(name, conditions, first=1, cast=None, host=None):
-    """Yields the words of each command as it is typed on your computer. HOST replaces the hosts of a linked procedure. CAST has, by
-    the name of a linked procedure, the numbers of the member and its host for each time that it is typed."""
-    for step in MANUAL.steps(name)[first - 1:]:
-        for block in step.blocks:
-            if not set(block.conditions) <= {"after `copse init`", *conditions}:
-                continue
-            for number in [host] if host else HOSTS[block.hosts]:
+def written(name, numbers, hosts=None):
+    """Yields the words of each command of these steps, as it is typed on your computer."""
+    for number in numbers:
+        for block in MANUAL.steps(name)[number - 1].blocks:
+            for host in {**HOSTS, **(hosts or {})}[block.hosts] if set(block.conditions) <= TRUE else []:
                 for line in re.sub(r"\|\n +", "| ", block.command).splitlines():
-                    yield ["ssh", "10.0.0.%d" % number, line] if number else shlex.split(line)
-                if not block.command:
-                    linked = MANUAL.linked(name, step.number)
-                    for turn in (cast or {}).get(linked, [(3, 3)]):
-                        yield from (recast(words, *turn) for words in written(linked, conditions, host=number))
+                    yield ["ssh", "10.0.0.%d" % host, line] if host else shlex.split(line)
 
 
-def compare(top, members, commands):
-    """Only a check may come before the command of init, which prints that check after logging in. Where two procedures meet, the
-    manual may check the status twice."""
-    expected = [words for words, _ in itertools.groupby(commands)]
-    if expected[0][1] == "status":
-        expected.insert(2, expected.pop(0))
-    for words in ["init", "prod", *members.split()], expected.pop(0)[1:]:
+def whole(name, first=1):
+    return list(written(name, range(first, len(MANUAL.steps(name)) + 1)))
+
+
+def recast(commands, example, number):
+    """Gives the commands for one member to another one. The list of all members stays."""
+    return [[word if "COPSE_JOIN" in word else re.sub(r"\b(m|10\.0\.0\.)%d\b" % example, r"\g<1>%d" % number, word) for word in words]
+            for words in commands]
+
+
+def with_repetition(name, first=1):
+    """For a list that says which steps to repeat for m3."""
+    return whole(name, first) + recast(written(name, MANUAL.repeated(name)), 2, 3)
+
+
+def printed_by(top, members, init):
+    for words in ["init", "prod", *members.split()], init[1:]:
         done = forks.run([os.environ["COPSE"], *words], environment(), cwd=top)
         assert done.returncode == 0, done
-    printed = [shlex.split(line) for line in re.findall(r"^  (?!https:|#)(.*)", done.stdout, re.M)]
+    return [shlex.split(line) for line in re.findall(r"^  (?!https:|#)(.*)", done.stdout, re.M)]
+
+
+def compare(top, members, commands, used_hosts=()):
+    """Only a check may come before the command of init, which prints that check after logging in. For a host that is new to the
+    cluster, init also prints the commands of "Reuse a host", in their order, and before the member is added."""
+    expected = list(commands)
+    if expected[0][1] == "status":
+        expected.insert(2, expected.pop(0))
+    printed = printed_by(top, members, expected.pop(0))
+    for host in used_hosts:
+        cleaning = list(written("reuse-host", [1, 2, 3], {"the used host": [host]}))
+        addition = printed.index(["copse", "member", "add", "m%d" % host, "https://10.0.0.%d:2380" % host])
+        assert cleaning and [words for words in printed[:addition] if words in cleaning] == cleaning, (cleaning, printed)
+        printed = [words for words in printed[:addition] if words not in cleaning] + printed[addition:]
     for ours, manuals in itertools.zip_longest(printed, expected):
-        assert ours == manuals, (ours, manuals, done.stdout)
-
-
-def with_list(commands, *hosts):
-    """The manual's list of members stands for the one that the cluster has."""
-    return ([word.replace("10.0.0.1,10.0.0.2,10.0.0.3", ",".join("10.0.0.%d" % n for n in hosts)) for word in words] for words in commands)
-
-
-THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
-REBUILT = {"copy-files": [(1, 1)], "join": [(2, 2), (3, 3)]}
+        assert ours == manuals, (ours, manuals, printed)
 
 
 def test_add(top):
-    compare(top, "m1=10.0.0.1 m2=10.0.0.2", written("add-member", [NEW]))
+    compare(top, THREE, whole("add-member"), used_hosts=[4])
 
 
 def test_add_to_a_single_member(top):
-    compare(top, "m1=10.0.0.1", with_list(written("add-member", [NEW, "if it is the only member"]), 1, 3))
+    compare(top, "m1=10.0.0.1", with_repetition("grow-single"), used_hosts=[2, 3])
 
 
 def test_remove(top):
-    compare(top, THREE, written("remove-member", ["if the host still exists"]))
+    compare(top, THREE, whole("remove-member"))
 
 
 def test_move(top):
-    compare(top, THREE, written("move-member", ["with three or more members"], cast={"copy-files": [(2, 5)]}))
+    compare(top, THREE, whole("move-member"))
 
 
 def test_replace(top):
-    compare(top, THREE, written("replace-member", []))
+    compare(top, THREE, whole("replace-member"))
 
 
 def test_rebuild(top):
-    compare(top, THREE, written("majority-lost", [], first=3, cast=REBUILT))
+    compare(top, THREE, with_repetition("majority-lost", first=3))
 
 
 def test_rebuild_at_new_addresses(top):
-    init, *rest = written("majority-lost", [NEW, "if the address of `m1` is new"], first=3, cast=REBUILT)
-    compare(top, THREE.replace("10.0.0", "10.0.9"), [init[:-3] + THREE.split(), *rest])
+    """The page checks the status once more, after the clients have got the new addresses. Of those, init prints only the list."""
+    commands = with_repetition("new-addresses", first=3)
+    commands.remove(["copse", "status"])
+    compare(top, THREE.replace("10.0.0", "10.0.9"), commands)
+
+
+def test_renew(top):
+    init, *for_m1 = written("renew-certificates", [1, 2, 3])
+    compare(top, THREE, [init, *for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)])
+
+
+def commands_of(steps):
+    return "".join(block.command for step in steps for block in step.blocks)
 
 
 def test_a_procedure_that_stops_a_member_first_checks_the_others(_):
-    stop_all = {"set-up", "begin-again", "majority-lost", "restore", "choose-another-backup", "go-back-to-etcd"}
-    for_one_member = {"add-member", "set-data-aside", "remove-member"}  # the only member, or one that the cluster has let go
+    stop_all = {"set-up", "begin-again", "majority-lost", "new-addresses", "restore", "choose-another-backup", "go-back-to-etcd"}
+    only_member = {"grow-single", "open-server", "restore-server"}
+    no_member = {"remove-member", "undo-addition", "reuse-host", "set-data-aside"}  # the cluster has let the host go
     checked = []
     for name, (_page, steps) in MANUAL.procedures.items():
-        typed = "".join(block.command for step in steps for block in step.blocks)
-        stops = re.search(r"systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", typed) or any(
-            link.endswith("#set-a-members-data-aside") for step in steps for link in step.links)
-        if stops and name not in stop_all | for_one_member:
+        stops = re.search(r"systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", commands_of(steps))
+        if stops and name.removesuffix("-plain") not in stop_all | only_member | no_member:
             assert "copse status" in steps[0].blocks[0].command, name
             checked.append(name)
-    assert "replace-member" in checked and "peer-tls" in checked, checked
+    assert {"replace-member", "replace-member-plain", "peer-tls"} <= set(checked), checked
+
+
+def test_a_step_that_sets_data_aside_names_the_commands_for_a_wal_dir(_):
+    found = [(name, step) for name, (page, steps) in MANUAL.procedures.items() for step in steps
+             if page in PAGES and name != "set-data-aside" and "old-XXXX" in commands_of([step])]
+    assert len(found) > 10
+    for name, step in found:
+        assert commands_of([step]).splitlines() == commands_of(MANUAL.steps("set-data-aside")[::2]).splitlines(), (name, step.number)
+        assert MANUAL.linked(name, step.number) == "set-data-aside", (name, step.number)
+
+
+def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
+    """For a new cluster, "Reuse a host" keeps them."""
+    checked = []
+    for name, (page, steps) in MANUAL.procedures.items():
+        copy = re.search(r"scp .*(/\*|/ca\.pem) .*:/etc/copse/", commands_of(steps))
+        if copy and page in PAGES and name != "set-up":
+            assert "cp -p --backup=numbered $f $f.old" in commands_of(steps)[:copy.start()], name
+            checked.append(name)
+    assert {"add-member", "restore", "renew-certificates", "change-ca"} <= set(checked), checked
+
+
+def test_no_step_is_only_a_link(_):
+    links = [(name, step.number) for name, (page, steps) in MANUAL.procedures.items() for step in steps
+             if page in PAGES and not commands_of([step])]
+    assert not links, links
 
 
 if __name__ == "__main__":

@@ -1,8 +1,10 @@
-"""The procedures of doc/operate.md and doc/proxy.md. Those that other procedures link to take their member as an argument."""
+"""The procedures of doc/operate.md and doc/proxy.md."""
+import re
+
 from lib import page
 from system.procedures.site import ADMIN, MACHINE, Member, succeeds
 from system.procedures.steps import MANUAL, Steps, address_of, procedure, type_here
-from system.week.systemd_machines import eventually, on, sh, write
+from system.week.systemd_machines import eventually, on, sh, ssh, write
 
 
 def as_member(host):
@@ -13,6 +15,19 @@ def as_member(host):
 def install(site, host):
     with Steps(site, "install") as steps:
         steps.cast(m1=as_member(host))
+        steps.type()
+
+
+def run_another_server(host):
+    """Makes it a used host, whose server still runs."""
+    on(host, "echo COPSE_NAME=earlier >>/etc/default/copse && systemctl enable --now copse")
+    eventually(ssh(host, "copse set /earlier 1"))
+
+
+def reuse(site, host, for_a_new_cluster=False):
+    with Steps(site, "reuse-host") as steps:
+        steps.cast(hosts={"the used host": [host]},
+                   conditions={"if it had another name or address": True, "if you are setting up a new cluster": for_a_new_cluster})
         steps.type()
 
 
@@ -27,8 +42,14 @@ def set_up(site, kind):
     elif kind == "plain-single":
         open_single_server(site)
     else:
-        with Steps(site, "set-up" if site.kind == "init" else "set-up-plain") as steps:
+        used = site.members[-1].host
+        run_another_server(used)
+        on(used, "echo COPSE_JOIN=10.0.0.99 >>/etc/default/copse && cd /etc/copse && echo name: earlier >copse.yaml && echo earlier >ca.pem && "
+           "echo COPSE_CONFIG_FILE=copse.yaml >service.env")
+        reuse(site, used, for_a_new_cluster=True)
+        with Steps(site, "set-up") as steps:
             steps.type()
+        assert on(used, "cat /etc/copse/copse.yaml.old /etc/copse/ca.pem.old") == "name: earlier\nearlier\n"
 
 
 def discover(site):
@@ -37,11 +58,7 @@ def discover(site):
     eventually("curl -fs %s/readyz" % url)
     with Steps(site, "discovery") as steps:
         steps.cast(texts={"TOKEN-URL": steps.type(1)[ADMIN].strip()})
-        steps.skip(2)
-        with Steps(site, "set-up-plain") as plain:
-            plain.type(1)
-            plain.skip(2, 3)
-        steps.type(3, 4, 5)
+        steps.type_rest()
 
 
 def set_up_with_urls(site):
@@ -49,7 +66,7 @@ def set_up_with_urls(site):
         write(m.host, "/etc/default/copse", f"COPSE_NAME={m.name}\nCOPSE_LISTEN_PEER_URLS={m.peer_url}\n"
               f"COPSE_INITIAL_ADVERTISE_PEER_URLS={m.peer_url}\nCOPSE_LISTEN_CLIENT_URLS=http://0.0.0.0:2379\n"
               f"COPSE_ADVERTISE_CLIENT_URLS={m.client_url}\n")
-    with Steps(site, "set-up-plain") as steps:
+    with Steps(site, "set-up") as steps:
         steps.skip(1)
         steps.type(2, 3)
 
@@ -63,37 +80,48 @@ def open_single_server(site):
         assert done.returncode == 0, done
 
 
-def set_data_aside(_, steps, host):
-    assert steps.name == "set-data-aside"
-    steps.cast(m1=as_member(host))
-    steps.type()
-    on(address_of(host), "test ! -e /var/lib/copse/member")
-
-
-def update_endpoints(site, steps):
-    assert steps.name == "update-endpoints"
+def clients_reach_no_member(site):
     known = on(MACHINE, "grep ^endpoints: /etc/copse/pull/web.yaml")
-    steps.cast(conditions={"if its clients reach no member": not any(m.client_url in known for m in site.members)})
-    steps.type()
+    return {"if its clients reach no member": not any(m.client_url in known for m in site.members)}
 
 
-def copy_files(_, steps, member):
-    assert steps.name == "copy-files"
-    steps.cast(m3=member)
-    steps.type()
+def update_endpoints(site):
+    with Steps(site, "update-endpoints") as steps:
+        steps.cast(conditions=clients_reach_no_member(site))
+        steps.type()
 
 
-def join(site, steps, member, is_new):
-    """A host that stays the same member gets no help, because the procedure must leave it its URLs and certificates."""
-    assert steps.name == "join"
+def join(site, steps, numbers, member, is_new):
+    """Types the steps that let MEMBER join. A host that stays the same member gets no help, because the procedure must leave it its
+    URLs and certificates."""
     lacks_address = is_new or not succeeds(member.host, "grep -qE '^COPSE_(ADDRESS|LISTEN_PEER_URLS)=' /etc/default/copse")
-    steps.cast(m3=member, conditions={"if its host has had another name or address": is_new, "if it now lacks its name and address": lacks_address})
-    steps.type(1, 2)
-    for equip in site.equip if lacks_address else ():
-        equip(member)
-    steps.type(3)
-    steps.follow(4, copy_files, member)
-    steps.type(5, 6)
+    steps.cast(conditions={"if its address is new": is_new, "if it has lost its settings": lacks_address,
+                           "if it now lacks its name and address": lacks_address})
+    for number in numbers:
+        for equip in site.equip if lacks_address and number == steps.number_of("member add") else ():
+            equip(member)
+        steps.type(number)
+
+
+def join_in_turn(site, steps, members, are_new):
+    """For a list that has m2 as its example, and says which steps to repeat for m3."""
+    numbers = MANUAL.repeated(steps.name)
+    steps.type_before(numbers[0])
+    steps.skip(*numbers)  # there may be no members
+    for member in members:
+        steps.cast(m2=member)
+        join(site, steps, numbers, member, are_new)
+
+
+def prepare_new_member(site):
+    """Returns a member for a spare host, and counts it among the members. Only a used host is cleaned."""
+    new = site.new_member()
+    if not site.has_run_copse(new.host) and site.random.random() < 0.5:
+        run_another_server(new.host)
+    if site.has_run_copse(new.host):
+        reuse(site, new.host)
+    site.members.append(new)
+    return new
 
 
 @procedure("own-wal-disk", when=lambda site: not all(site.has_wal_dir(m.host) for m in site.members))
@@ -109,27 +137,34 @@ def move_member(site, steps):
     old = site.random.choice(site.members)
     new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
     asked = site.random.choice([m for m in site.members if m != old] or [old])
-    steps.cast(m1=asked, m2=old, m5=new, hosts={"the new host": [new]}, conditions={"if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
-    steps.type(1, 2, 3, 4)
-    if new.host in site.servers:
-        steps.follow(5, set_data_aside)
-        steps.type(6)
-        steps.follow(7, set_data_aside)
-    else:
-        steps.skip(5, 6, 7)
+    steps.cast(m1=asked, m2=old, m5=new, hosts={"the old host": [old], "the new host": [new]},
+               conditions={"if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
+    stop = steps.number_of("systemctl disable")
+    steps.type_before(stop + 1)
+    if new.host not in site.servers:
+        steps.skip(*range(stop, int(re.search(r"go on with step (\d+)", steps.steps[stop - 1].text)[1])))
         site.change_address(old.host)
-    steps.follow(8, copy_files, new)
-    steps.type(9)
+    steps.type_before(steps.number_of("systemctl enable"))
     for equip in site.equip:
         equip(new)
-    steps.type(10)
     site.members[site.members.index(old)] = new
-    steps.follow(11, update_endpoints)
+    steps.type_rest()
+    update_endpoints(site)
+
+
+@procedure("copy-files", when=lambda site: site.kind == "init")
+def copy_files(site, steps):
+    member, edit = site.random.choice(site.members), "# edited on the host"
+    on(member.host, "echo '%s' >>/etc/copse/copse.yaml" % edit)
+    steps.cast(m1=member)
+    assert edit in steps.type(1)[ADMIN]
+    steps.type(2)
+    assert edit in on(member.host, "cat /etc/copse/copse.yaml.old") and edit not in on(member.host, "cat /etc/copse/copse.yaml")
 
 
 @procedure("begin-again", when=lambda site: site.has_first_password and site.accounts == (site.kind == "init"))
 def begin_again(site, steps):
-    steps.follow(1, set_data_aside)
+    steps.type(1)
     site.announce_loss(0)
     steps.type(2, 3, 4)
     if site.accounts:
@@ -141,19 +176,45 @@ def begin_again(site, steps):
 def remove_member(site, steps):
     member = site.random.choice(site.members)
     steps.cast(m3=member, conditions={"if the host still exists": True})
-    steps.type(1, 2)
     site.members.remove(member)
-    steps.follow(3, set_data_aside)
-    steps.follow(4, update_endpoints)
+    steps.type()
+    update_endpoints(site)
 
 
-@procedure("add-member", when=lambda site: site.spare_hosts())
+@procedure("grow-single", when=lambda site: len(site.members) == 1)
+def grow_single(site, steps):
+    """It may stop at two members, so that later procedures meet that size too."""
+    new = [prepare_new_member(site) for _ in range(site.random.choice([1, 2]))]
+    steps.cast(m1=site.members[0], texts={"m2=10.0.0.2 m3=10.0.0.3": " ".join(m.name + "=" + m.host for m in new)})
+    join_in_turn(site, steps, new, True)
+    update_endpoints(site)
+
+
+def add(site, steps):
+    new = prepare_new_member(site)
+    steps.cast(m4=new)
+    join(site, steps, sorted(steps.left), new, True)
+    return new
+
+
+@procedure("add-member", when=lambda site: len(site.members) > 1 and site.spare_hosts())
 def add_member(site, steps):
-    new = site.new_member()
-    steps.cast(m1=site.members[0], m3=new, conditions={"if it is the only member": len(site.members) == 1})
-    steps.type(1, 2)
-    steps.follow(3, set_data_aside)
-    steps.type(4)
-    site.members.append(new)
-    steps.follow(5, join, new, True)
-    steps.follow(6, update_endpoints)
+    add(site, steps)
+    update_endpoints(site)
+
+
+@procedure("undo-addition", when=lambda site: site.spare_hosts())
+def undo_addition(site, steps):
+    """The member has either joined, or only been announced."""
+    if len(site.members) > 1 and site.random.random() < 0.5:
+        with Steps(site, "add-member") as addition:
+            new = add(site, addition)
+        site.members.remove(new)
+    else:
+        new = site.new_member()
+        if site.kind == "init":
+            sh("copse init prod --add %s=%s" % (new.name, new.host))
+        sh("copse member add %s %s" % (new.name, new.peer_url))
+    steps.cast(m4=new)
+    steps.cast(texts={"ID": re.search(r"^(\w+).*peerURLs=" + re.escape(new.peer_url), steps.type(1)[ADMIN], re.M)[1]})
+    steps.type_rest()

@@ -1,9 +1,9 @@
 """The procedures of doc/repair.md, each after its accident."""
 import re
 
-from system.procedures.operate import copy_files, install, join, set_data_aside, update_endpoints
+from system.procedures.operate import clients_reach_no_member, install, join, join_in_turn
 from system.procedures.site import MACHINE
-from system.procedures.steps import procedure
+from system.procedures.steps import Steps, procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
 
 WAL = "/var/lib/copse/member/wal/"
@@ -47,12 +47,15 @@ def no_leader(site, steps):
     steps.type()
 
 
+def go_on_with(site, name, run, *arguments):
+    """Types the list to which the text below another one sends the reader."""
+    with Steps(site, name) as steps:
+        run(site, steps, *arguments)
+
+
 def replace(site, steps, member):
     steps.cast(m3=member)
-    steps.type(1, 2)
-    steps.follow(3, set_data_aside)
-    steps.type(4)
-    steps.follow(5, join, member, False)
+    join(site, steps, sorted(steps.left), member, False)
 
 
 @procedure("replace-member", when=lambda site: len(site.members) >= 3)
@@ -70,24 +73,13 @@ def replace_member(site, steps):
 
 def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
     steps.cast(hosts={"each member that you can reach": site.members, "each member that has its data": with_data})
-    steps.type(1)
-    last_entries = steps.type(2)
+    compare = steps.number_of("copse dump")
+    steps.type_before(compare)
+    last_entries = steps.type(compare)
     chosen = chosen or newest(site, last_entries)
-    others = [m for m in site.members if m != chosen]
-    words = " ".join(m.name + "=" + m.host if have_moved else m.name for m in [chosen, *others])
-    steps.cast(m1=chosen, texts={"m1 m2 m3": words},
-               conditions={"if the address of `m1` is new": have_moved, "if the addresses differ from before": have_moved})
-    steps.type(3)
-    steps.follow(4, copy_files, chosen)
-    steps.type(5, 6)
-    steps.follow(7, update_endpoints)
-    steps.skip(8)  # the part `move` has Patroni
-    steps.follow(9, set_data_aside)
-    site.members = [chosen]
-    steps.skip(10)  # there may be no others
-    for member in others:
-        site.members.append(member)
-        steps.follow(10, join, member, have_moved)
+    site.members = [chosen, *(m for m in site.members if m != chosen)]  # the order in which init --rebuild must name them
+    steps.cast(m1=chosen, conditions={"if the address of `m1` is new": have_moved, **clients_reach_no_member(site)})
+    join_in_turn(site, steps, site.members[1:], have_moved)  # the part `move` has Patroni
 
 
 @procedure("majority-lost", when=lambda site: len(site.members) >= 2)
@@ -110,14 +102,15 @@ def new_addresses(site, steps):
     for old in list(site.members):
         new = old.at(site.change_address(old.host))
         on(new.host, "systemctl start --no-block copse")
-        site.members = [new]  # each member has its own old address to replace
-        steps.cast(texts={"10.0.9.1": old.host})
-        steps.type(1)
+        if site.kind == "plain":
+            site.members = [new]  # each member has its own old address to replace
+            steps.cast(texts={"10.0.9.1": old.host})
+            steps.type(1)
         for equip in site.equip:
             equip(new)
         moved.append(new)
     site.members = moved
-    steps.follow(2, continue_alone, moved, None, True)
+    continue_alone(site, steps, moved, have_moved=True)
 
 
 @procedure("different-histories", when=lambda site: len(site.members) >= 3)
@@ -140,14 +133,16 @@ def different_histories(site, steps):
     eventually("copse status | grep 'its data differs'")
 
     keeps_leader = site.random.random() < 0.5
-    steps.cast(m1=excluded, m2=others[0], conditions={"to keep the leader's data": keeps_leader, "to keep the data of `m1`": not keeps_leader})
+    steps.cast(m1=excluded, m2=others[0])
     assert excluded.name in "".join(steps.type(1, status=5).values())
     steps.type(2)
     if not keeps_leader:
         on(MACHINE, "systemctl stop writer")  # so that the loss has a known end
     site.announce_loss(since)
-    steps.follow(3, replace, excluded)
-    steps.follow(4, continue_alone, site.members, excluded)
+    if keeps_leader:
+        go_on_with(site, "replace-member", replace, excluded)
+    else:
+        go_on_with(site, "majority-lost", continue_alone, site.members, excluded)
     on(MACHINE, "systemctl start writer")
     sh("copse rm /other-history", status=0 if keeps_leader else 4)
 
@@ -155,13 +150,12 @@ def different_histories(site, steps):
 def restore(site, steps, backup, since=None, reinstalled=()):
     """SINCE is the time of the backup, if later writes are lost."""
     steps.cast(texts={"monday.jsonl": backup}, hosts={"each reinstalled member": reinstalled})
-    steps.type(1)
-    steps.follow(2, set_data_aside)
+    steps.type(1, 2)
     if since is not None:
         site.announce_loss(since)
-    steps.skip(7)  # the part `move` has Patroni
-    steps.type(3, 4, 5, 6, 8)
-    assert "/written" in "".join(steps.type(9).values())
+    check = steps.number_of("copse ls")
+    steps.type_before(check)  # the part `move` has Patroni
+    assert "/written" in "".join(steps.type(check).values())
 
 
 @procedure("restore")
@@ -199,11 +193,13 @@ def disk_full(site, steps):
     site.wait_until_up()
 
 
-def by_what_is_left(site):
-    """The conditions of the procedures for one member with bad files."""
-    sound = len(site.members) - 1
-    return {"if the other members are a majority": sound > 1, "if a sound member is left but no majority": sound == 1,
-            "if no sound member is left": sound == 0}
+def go_on_without(site, member):
+    """Follows the table for one member with bad files, if a sound member is left."""
+    sound = [m for m in site.members if m != member]
+    if len(sound) > 1:
+        go_on_with(site, "replace-member", replace, member)
+    else:
+        go_on_with(site, "majority-lost", continue_alone, sound)
 
 
 @procedure("files-deleted")
@@ -211,11 +207,12 @@ def files_deleted(site, steps):
     member = site.random.choice(site.members)
     on(member.host, "rm %s*.wal" % WAL)
     eventually("copse status | grep 'has lost files of its log'")
-    steps.cast(m1=member, conditions=by_what_is_left(site))
+    steps.cast(m1=member)
     steps.type(1)
-    steps.follow(2, replace, member)
-    steps.follow(3, continue_alone, [m for m in site.members if m != member])
-    steps.follow(4, restore, "rescue.jsonl")
+    if len(site.members) > 1:
+        go_on_without(site, member)
+    else:
+        go_on_with(site, "restore", restore, "rescue.jsonl")
 
 
 @procedure("damaged-files")
@@ -230,12 +227,15 @@ def damaged_files(site, steps):
     file, offset = re.match(r'{"file":"(.*?)","offset":(\d+)', entry).groups()
     on(member.host, "printf damaged | dd of=%s%s bs=1 seek=%d conv=notrunc" % (WAL, file, int(offset) + 24))
     assert attempt(ssh(member.host, "systemctl start copse")).returncode != 0
-    steps.cast(m1=member, conditions=by_what_is_left(site))
+    steps.cast(m1=member)
     assert "damaged at offset" in steps.type(1, status=1)[member.host]
-    steps.follow(2, replace, member)
-    steps.follow(3, continue_alone, [m for m in site.members if m != member])
-    steps.type(4, status=1)
-    steps.follow(5, restore, "salvaged.jsonl", since)
+    if len(site.members) > 1:
+        go_on_without(site, member)
+        return
+    with Steps(site, "salvage") as salvage:
+        salvage.cast(m1=member)
+        salvage.type(status=1)
+    go_on_with(site, "restore", restore, "salvaged.jsonl", since)
     on(member.host, "rm -rf salvaged")
 
 

@@ -18,23 +18,27 @@ from system.week.systemd_machines import attempt, ssh
 KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3),
          "urls": ("plain", 3)}
 DRAWN = 6
-CHANGE_THE_SIZE = ["remove-member", "add-member"]
+CHANGE_THE_SIZE = ["grow-single", "add-member", "remove-member"]
+
+
+def growth_of(site):
+    return "grow-single" if len(site.members) == 1 else "add-member"
 
 
 def draw(site):
     """A cluster that has begun as a single member soon grows, because few procedures would apply otherwise."""
     for _ in range(DRAWN):
         names = [name for name in sorted(PROCEDURES) if PROCEDURES[name].applies(site)]
-        yield "add-member" if len(site.members) < 3 and site.random.random() < 0.5 else site.random.choice(names)
+        yield growth_of(site) if len(site.members) < 3 and site.random.random() < 0.5 else site.random.choice(names)
 
 
 def each_that_applies(site):
     """The cluster keeps its size for as long as some procedure applies to that size. A small one then grows."""
-    left = [name for name in PROCEDURES if name not in CHANGE_THE_SIZE] + CHANGE_THE_SIZE[::-1]
+    left = [name for name in PROCEDURES if name not in CHANGE_THE_SIZE] + CHANGE_THE_SIZE
     while left:
         names = [name for name in left if PROCEDURES[name].applies(site)]
         if len(site.members) < 3 and names in ([], ["remove-member"]):
-            yield "add-member"
+            yield growth_of(site)
         elif names:
             left.remove(names[0])
             yield names[0]
@@ -54,7 +58,7 @@ def run(site, name):
 
 
 def main(argument):
-    for module in "repair", "security", "upgrade":
+    for module in "repair", "security", "server", "upgrade":
         importlib.import_module("system.procedures." + module)
     if argument.isdigit():
         names, kind, seed = None, random.Random(argument).choice(sorted(KINDS)), argument

@@ -10,8 +10,6 @@ from system.procedures.site import MACHINE
 from system.procedures.steps import Steps, procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
 
-NO_CERTIFICATES = "if the members have no certificates yet"
-
 
 def has_tls(url):
     return url.startswith("https:")
@@ -81,11 +79,14 @@ def certify(site, member):
     alone.members = [member]
     with Steps(alone, "make-certificates") as steps:
         steps.skip(1)
-        steps.type(2)
+        steps.type_rest()
 
 
-def make_certificates(site, steps):
-    steps.type()
+def make_missing_certificates(site):
+    if has_certificates(site):
+        return
+    with Steps(site, "make-certificates") as steps:
+        steps.type()
     site.equip.append(lambda member: certify(site, member))
 
 
@@ -97,13 +98,12 @@ def copy_settings(site, member, prefix):
 
 @procedure("peer-tls", when=lambda site: not has_tls(site.members[0].peer_url))
 def peer_tls(site, steps):
-    steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site)})
+    make_missing_certificates(site)
     steps.type(1)
-    steps.follow(2, make_certificates)
-    one_at_a_time(site, steps, 3, 4)
+    one_at_a_time(site, steps, 2, 3)
     site.members = [dataclasses.replace(m, peer_url=with_tls(m.peer_url)) for m in site.members]
-    one_at_a_time(site, steps, 5, 6, 7, 8)
-    assert "".join(steps.type(9).values()).count("peerURLs=https://") == len(site.members)
+    one_at_a_time(site, steps, 4, 5, 6, 7)
+    assert "".join(steps.type(8).values()).count("peerURLs=https://") == len(site.members)
     for member in site.members:
         assert attempt("curl -fsSk %s/members" % member.peer_url).returncode != 0, "a stranger reaches the peer port"
     copy_settings(site, site.members[0], "COPSE_PEER_")
@@ -112,16 +112,15 @@ def peer_tls(site, steps):
 @procedure("client-tls", when=lambda site: not has_tls(site.members[0].client_url))
 def client_tls(site, steps):
     plain_urls = [m.client_url for m in site.members]
-    steps.cast(conditions={NO_CERTIFICATES: not has_certificates(site)})
+    make_missing_certificates(site)
     steps.type(1)
-    steps.follow(2, make_certificates)
-    steps.type(3, 4)
+    steps.type(2, 3)
     site.members = [dataclasses.replace(m, client_url=with_tls(m.client_url)) for m in site.members]
-    one_at_a_time(site, steps, 5, 6)
+    one_at_a_time(site, steps, 4, 5)
     site.check_clients()
-    steps.type(7)
-    one_at_a_time(site, steps, 8, 9)
-    steps.type(10)
+    steps.type(6)
+    one_at_a_time(site, steps, 7, 8)
+    steps.type(9)
     for url in plain_urls:
         assert attempt("curl -fsS %s/version" % url).returncode != 0, url + " is still served"
     copy_settings(site, site.members[0], "COPSE_")
@@ -152,8 +151,8 @@ def change_ca(site, steps):
     before, old_ca = list(map(served_certificate, site.members)), sh("cat %s/ca.pem" % certificates_of(site))
     steps.cast(texts={"prod": certificates_of(site)})
     with clients_keep_running(site):
-        steps.type(1, 2, 3, 4, 5, 6)
-    one_at_a_time(site, steps, 7, 8)
+        steps.type_before(8)
+    one_at_a_time(site, steps, 8, 9)
     check_that_members_serve_their_files(site, before)
     for host in MACHINE, *(m.host for m in site.members):
         trusted = on(host, "cat /etc/copse/ca.pem")

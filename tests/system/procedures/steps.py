@@ -9,7 +9,7 @@ from typing import Callable
 from lib.harness import wait_for
 from lib.procedure import Manual
 from system.procedures.site import ADMIN, MACHINE, Member, has_worked
-from system.week.systemd_machines import attempt, ssh
+from system.week.systemd_machines import attempt, on, ssh
 
 MANUAL = Manual()
 ADDRESS = r"10\.0\.0\.\d(?!\d)"
@@ -22,6 +22,10 @@ LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.pee
          (r"m\d", " ", lambda m: m.name)]
 # Each block has a shell of its own, so the variables of a host's shell are kept in this file.
 VARIABLES = "/run/typed-variables"
+# These jobs have a list of their own for a cluster with plain settings.
+PLAIN = {"set-up": "set-up-plain", "add-member": "add-member-plain", "grow-single": "grow-single-plain",
+         "remove-member": "remove-member-plain", "move-member": "move-member-plain", "replace-member": "replace-member-plain",
+         "majority-lost": "majority-lost-plain", "new-addresses": "new-addresses-plain", "restore": "restore-plain"}
 
 
 @dataclasses.dataclass
@@ -69,8 +73,8 @@ class Steps:
     """One run of a procedure. Used in `with`, it fails at the end if a step was left out."""
 
     def __init__(self, site, name):
-        self.site, self.name = site, name
-        self.page, self.steps = MANUAL.procedures[name]
+        self.site, self.name = site, PLAIN.get(name, name) if site.kind == "plain" else name
+        self.page, self.steps = MANUAL.procedures[self.name]
         self.left = {step.number for step in self.steps}
         self.members, self.hosts, self.texts = {}, {}, {}
         self.conditions = {"after `copse init`": site.kind == "init", "with plain settings": site.kind == "plain",
@@ -97,10 +101,23 @@ class Steps:
             self.left.discard(number)
             for block in self.steps[number - 1].blocks:
                 assert block.command, "%s: step %d is a link, so follow it" % (self.name, number)
-                printed = {address_of(host): self.type_block(number, block, address_of(host), members, status)
+                printed = {address_of(host): self.type_on_host(number, block, address_of(host), members, status)
                            for host, members in self.turns(block)}
                 outputs = printed or outputs
         return outputs
+
+    def number_of(self, command):
+        """Returns the number of the first step that has this part of a command. The lists for the two kinds differ in their numbers."""
+        return next(step.number for step in self.steps if any(command in block.command for block in step.blocks))
+
+    def type_before(self, number):
+        """Types the steps before this one that are still left."""
+        for earlier in sorted(self.left):
+            if earlier < number:
+                self.type(earlier)
+
+    def type_rest(self):
+        self.type_before(len(self.steps) + 1)
 
     def follow(self, number, run, *arguments):
         """For a step that links to another procedure: calls RUN(site, its steps, *ARGUMENTS) for each host on which the step applies.
@@ -155,19 +172,33 @@ class Steps:
         assert not uncast, "%s: nobody plays %s in:\n%s" % (self.name, uncast.group(), command)
         return re.sub(pattern, lambda found: rules[found.lastindex - 1][1], command)
 
+    def type_on_host(self, number, block, host, members, status):
+        """A step that sets data aside sends a host with a --wal-dir to other commands."""
+        if not any(link.endswith("#set-a-members-data-aside") for link in self.steps[number - 1].links):
+            return self.type_block(number, block, host, members, status)
+        if self.site.has_wal_dir(host):
+            with Steps(self.site, "set-data-aside") as instead:
+                instead.cast(hosts={"that host": [host]})
+                instead.type()
+        else:
+            self.type_block(number, block, host, members, status)
+        return on(host, "test ! -e /var/lib/copse/member")
+
     def type_block(self, number, block, host, members, status):
         command, tries = self.real(block.command, members), []
+        says = ".*".join(map(re.escape, self.real(block.says, members).split("…")))
+        says = re.sub(r"(\d)\\ of\\ \1", r"(\\d) of \\1", says)  # the example has its own number of members
 
         def succeeds():
             tries.append(type_on(host, command))
-            return tries[-1].returncode == status if status else has_worked(tries[-1])
+            return (tries[-1].returncode == status if status else has_worked(tries[-1])) and re.search(says, tries[-1].stdout)
 
         what = "%s, %s, step %d, on %s" % (self.page, self.name, number, host)
         try:
             if block.waits:
                 wait_for(succeeds, what, pause_s=0.5)
             else:
-                assert succeeds(), "%s: exit status %d" % (what, tries[-1].returncode)
+                assert succeeds(), "%s: exit status %d, or the output lacks %r" % (what, tries[-1].returncode, block.says)
         finally:
             self.site.transcript.append("# %s\n%s%s" % (what, command, "".join("> " + line for line in tries[-1].stdout.splitlines(True))))
         return tries[-1].stdout

@@ -11,7 +11,7 @@ COPY_SETTINGS, CHECK_SETTINGS, STOP_ETCD, BACK_UP, RESTORE, START, STATUS = 2, 4
 CONDITIONS = BY_VARIABLES, BY_SCRIPT, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES, PLAIN = (
     "if etcd is configured by variables", "if a shell script reads those variables", "if etcd has a `--config-file`", "if etcd uses TLS",
     "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with plain settings")
-NEVER = "after `copse init`", "if it has a `--wal-dir`", "if its host has had another name or address", "if it now lacks its name and address"
+NEVER = "if it has a `--wal-dir`", "if it has lost its settings"
 COMPUTER = "your computer"
 # A warning about a setting, except that the variables of the move win over the cluster in a settings file.
 COMPLAINT = re.compile(r"discovery\.|option\.(?!overridden flag=initial-cluster\S* winner=\S+ ignored=/etc/copse/copse.yaml)")
@@ -39,11 +39,11 @@ class Operator:
         self.databases: list[str] = []
         self.texts: dict[str, str] = {}  # what this operator types in place of the page's text
 
-    def commands(self, name: str, number: int, here: str = COMPUTER) -> list[tuple[str, str, bool]]:
-        """Returns the host, the command, and whether it is repeated until it succeeds. `here` has followed a link to this step."""
+    def commands(self, name: str, number: int) -> list[tuple[str, str, bool]]:
+        """Returns the host, the command, and whether it is repeated until it succeeds."""
         hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "the server": self.members,
                  "one database host": self.databases[:1], "each database host": self.databases, COMPUTER: [COMPUTER],
-                 "`m1`": [here], "`m3`": self.members[-1:]}
+                 "`m3`": self.members[-1:]}
         texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh m1": "ssh " + self.members[0], **self.texts}
         found = []
         for block in self.manual.steps(name)[number - 1].blocks:
@@ -52,13 +52,8 @@ class Operator:
             for text, typed in texts.items():
                 command = command.replace(text, typed)
             for host in hosts[block.hosts]:
-                if not set(block.conditions) <= self.conditions | self.own_conditions.get(host, set()):
-                    continue
-                if command:
+                if set(block.conditions) <= self.conditions | self.own_conditions.get(host, set()):
                     found.append((host, command, block.waits))
-                else:
-                    linked = self.manual.linked(name, number)
-                    found += [item for step in self.manual.steps(linked) for item in self.commands(linked, step.number, host)]
         return found
 
     def attempt(self, name: str, number: int) -> dict[str, CompletedProcess]:

@@ -75,6 +75,7 @@ def run(host: str, command: str) -> subprocess.CompletedProcess:
 OPERATOR = Operator(run, MEMBERS, SEVERAL, PLAIN, WITH_TLS, WITH_PATRONI, AFTER_WRITES)
 OPERATOR.own_conditions = {"m1": {BY_FILE}, "m2": {BY_VARIABLES, BY_SCRIPT}, "m3": {BY_VARIABLES}}
 OPERATOR.databases = list(DATABASES)
+HTTPS = {"http:": "https:"}  # the lists for plain settings say to write this for ports with TLS
 
 
 def identity() -> list[str]:
@@ -200,8 +201,10 @@ def a_reboot_brings_back_copse() -> None:
 
 
 def a_replaced_member_keeps_its_tls() -> None:
+    with_tls = Operator(run, MEMBERS)
+    with_tls.texts = HTTPS
     with no_write_fails():
-        OPERATOR.type("replace-member")
+        with_tls.type("replace-member-plain")
     assert len(set(identity())) == 1 and "http:" not in sh("copse member list")
 
 
@@ -210,13 +213,13 @@ def a_restore_stops_no_write() -> None:
     with no_write_fails():
         sh("copse backup monday.jsonl")
         on("m1", PATRONICTL + "pause --wait")
-        OPERATOR.type("restore", 2, 2)
+        OPERATOR.type("restore-plain", 2, 2)
         for host, address in ADDRESSES.items():
             sh(f"scp monday.jsonl {host}:")
             own = Operator(run, [host])
-            own.texts = {"--name m1": "--name " + host, "urls https://10.0.0.1": "urls https://" + address}
-            own.type("restore", 4, 4)
-        OPERATOR.type("restore", 5, 6)
+            own.texts = {"--name m1": "--name " + host, "urls http://10.0.0.1": "urls http://" + address, **HTTPS}
+            own.type("restore-plain", 4, 4)
+        OPERATOR.type("restore-plain", 5, 6)
         OPERATOR.type("restart-patroni")
 
 

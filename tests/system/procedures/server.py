@@ -1,0 +1,62 @@
+"""The procedures of doc/server.md, in the order of the page. They run on a spare host, so they leave the cluster alone."""
+from system.procedures.repair import reinstall
+from system.procedures.site import Member
+from system.procedures.steps import VARIABLES, Steps, procedure, type_on
+from system.week.systemd_machines import attempt, eventually, on, reboot, sh
+
+BACKUPS = "/var/backups/copse"
+
+
+def type_for(site, server, name, texts=None):
+    with Steps(site, name) as steps:
+        steps.cast(m1=server, texts=texts)
+        return steps.type()
+
+
+def run_logged_in(server, command):
+    """Uses the shell that the page has logged in."""
+    done = type_on(server.host, command)
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def lose_host(site, server):
+    on(server.host, "systemctl disable --now copse-backup.timer && rm -r %s %s root.password restore.jsonl" % (BACKUPS, VARIABLES))
+    reinstall(site, server)
+
+
+def check_the_backup_is_served(server):
+    """After a reboot, other hosts get the keys of the backup, and only with the password."""
+    reboot(server.host)
+    url = server.client_url + "/v2/keys/"
+    eventually('curl -fsS -u "root:$(cat kept/root.password)" %s?quorum=true >keys.json' % url)
+    assert "/motd" in sh("cat keys.json") and "/later" not in sh("cat keys.json")
+    assert "requires user authentication" in attempt("curl -s " + url).stdout
+    on(server.host, "systemctl is-active copse-backup.timer")
+    run_logged_in(server, "export COPSE_USERNAME=root COPSE_PASSWORD_FILE=~/root.password")
+
+
+@procedure("start-server", when=lambda site: site.kind == "plain" and len(site.members) == 1)
+def life_of_a_server(site, steps):
+    host = site.random.choice(site.spare_hosts())
+    server = Member("m1", host, "http://%s:2380" % host, "http://%s:2379" % host)
+    reinstall(site, server)
+    steps.cast(m1=server)
+    steps.type()
+    for name in "open-server", "set-password":
+        type_for(site, server, name)
+    hour, day = sorted(type_for(site, server, "backup-timer")[host].split()[-2:])
+    assert hour[:2].isdigit() and day[:3].isalpha(), (hour, day)
+    sh("mkdir -p kept && scp -p {0}:{1}/{2} {0}:root.password kept/".format(host, BACKUPS, day))
+    on(host, "cp %s/%s %s/kept.jsonl" % (BACKUPS, day, BACKUPS))  # the timer replaces the day's file at the next full hour
+
+    run_logged_in(server, "copse set /later 1")
+    type_for(site, server, "restore-server", {"Thu.jsonl": "kept.jsonl"})
+    check_the_backup_is_served(server)
+
+    lose_host(site, server)
+    type_for(site, server, "replace-host", {"Thu.jsonl": "kept/" + day, "-p root.password": "-p kept/root.password"})
+    type_for(site, server, "restore-server", {"Thu.jsonl": day})
+    type_for(site, server, "backup-timer", {"user add backup --backup": "user passwd backup"})
+    check_the_backup_is_served(server)
+    lose_host(site, server)
