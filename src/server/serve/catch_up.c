@@ -1,27 +1,6 @@
 #include "server/serve/catch_up.h"
 
-#include "base/log.h"
 #include "base/mem.h"
-#include "data/auth/grant.h"
-
-static void warn_of_open_access(const struct catch_up *c, const struct accounts *accounts)
-{
-    bool has_accounts = c->api->needs_accounts || accounts_enabled(accounts);
-
-    if (c->address_is_open && !has_accounts)
-        log_warn("auth.disabled",
-                 LOG_S("effect", "whoever reaches the client port may read or write every key"),
-                 LOG_S("do", "set a password, as one-to-three.md describes"));
-    if (grant_guest_writes_all(accounts))
-        log_warn("auth.guest_is_open", LOG_S("effect", GRANT_OPEN_GUEST_EFFECT),
-                 LOG_S("do", GRANT_OPEN_GUEST_REMEDY));
-    if (c->peer_port_is_open && has_accounts)
-        log_warn("auth.peer_port_is_open", LOG_S("urls", c->api->listen_peer_urls),
-                 LOG_S("effect", "whoever reaches the peer port can act as a member, and needs no "
-                                 "password to read or write every key"),
-                 LOG_S("do", "use https peer URLs with --peer-trusted-ca-file, as secure-later.md "
-                             "describes, or close the port with a firewall"));
-}
 
 /* Engine thread. */
 static void on_read(struct quorum_read *read)
@@ -32,7 +11,7 @@ static void on_read(struct quorum_read *read)
         struct store *store = engine_store(c->api->engine);
 
         atomic_store(&c->api->caught_up_index, store_index(store));
-        warn_of_open_access(c, store_accounts(store));
+        warnings_of_open_access(c->warnings, store_accounts(store));
     } else {
         atomic_store(&c->has_started, false);
     }

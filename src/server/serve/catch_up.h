@@ -4,11 +4,11 @@
 #pragma once
 
 #include "api/api.h"
+#include "server/serve/warnings.h"
 
 struct catch_up {
     struct api *api;
-    bool peer_port_is_open;  /* other machines can call it without a certificate */
-    bool address_is_open;    /* --address lets other machines call the client port without TLS */
+    struct warnings *warnings;
     atomic_bool has_started; /* the read is under way, or has succeeded */
 };
 

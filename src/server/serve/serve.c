@@ -2,7 +2,6 @@
 
 #include "api/api.h"
 #include "api/keys/listing_cache.h"
-#include "api/status/diagnosis.h"
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/num.h"
@@ -28,6 +27,7 @@
 #include "server/serve/secure.h"
 #include "server/serve/url_file.h"
 #include "server/serve/version.h"
+#include "server/serve/warnings.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/etcd_dir.h"
 #include "storage/disk/founding_id.h"
@@ -54,6 +54,7 @@ struct server {
     struct engine *engine;
     struct api api;
     struct catch_up catch_up;
+    struct warnings warnings;
     struct guard *guard;
     struct http_server *http;
     struct peer *peer;
@@ -68,71 +69,7 @@ struct server {
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
     struct span plain_peer_url;
     uint64_t turns;      /* of the engine, when the watchdog was last told */
-    bool has_moved;      /* member.moved was logged */
-    bool has_outgrown;   /* member.would_found was logged */
 };
-
-/* Each connection is a descriptor. */
-static void warn_of_few_descriptors(unsigned limit)
-{
-    if (limit < DESCRIPTORS_PLENTY)
-        log_warn(
-            "server.few_descriptors", LOG_U("limit", limit),
-            LOG_S("effect", "only a few clients can connect at a time; the others get HTTP 503"),
-            LOG_S("do", "raise the limit of open files: ulimit -n, or LimitNOFILE= of the "
-                        "unit"));
-}
-
-/* If a single server ran on this machine before, its data directory wins over --initial-cluster.
- * The member then stays alone, which surprises whoever sets up the cluster. */
-static void warn_of_old_data(const struct server *s)
-{
-    const struct initial_cluster *initial = &s->bootstrap.initial;
-    struct engine_figures f;
-
-    if (initial->n < 2 || initial->cluster_id == s->bootstrap.cluster_id || s->bootstrap.joins ||
-        strcmp(s->options.initial_cluster_state, "new") != 0)
-        return;
-    engine_figures(s->engine, &f);
-    if (f.now[FIGURE_VOTERS] + f.now[FIGURE_STANDBYS] == 1)
-        log_warn("member.alone", LOG_S("dir", s->options.data_dir),
-                 LOG_S("reason", "the data directory holds a cluster of one member from an earlier "
-                                 "run, so --initial-cluster is ignored"),
-                 LOG_S("do", "to join the members that it names, stop this server, move the "
-                             "subdirectory member out of that directory, and start again"));
-}
-
-/* The first member of a cluster that has grown still has the settings of a single server. Nothing
- * in them names another member, so after the loss of its data it would have nobody to ask. */
-static void warn_of_outgrown_settings(struct server *s)
-{
-    struct engine_figures f;
-
-    if (s->engine == NULL || s->has_outgrown ||
-        !bootstrap_would_found_alone(&s->bootstrap, &s->options))
-        return;
-    engine_figures(s->engine, &f);
-    s->has_outgrown = f.now[FIGURE_VOTERS] + f.now[FIGURE_STANDBYS] > 1;
-    if (s->has_outgrown)
-        log_warn(
-            "member.would_found",
-            LOG_S("reason",
-                  "the cluster has other members, but this one was started with the settings of a "
-                  "single server. If it lost its data, it would start a second, empty cluster"),
-            LOG_S("do", "set join to the other members, or set initial-cluster-state to existing "
-                        "in its settings"));
-}
-
-static void warn_of_new_address(struct server *s)
-{
-    struct buf message = {0}, remedy = {0};
-    if (s->engine == NULL || s->has_moved || !diagnosis_has_moved(&s->api, &message, &remedy))
-        return;
-    s->has_moved = true;
-    log_warn("member.moved", LOG_S("reason", buf_cstr(&message)), LOG_S("do", buf_cstr(&remedy)));
-    buf_fini(&message);
-    buf_fini(&remedy);
-}
 
 static struct api_certificate first_certificate(const void *secure)
 {
@@ -368,8 +305,6 @@ static int server_start(struct server *s, struct err *e)
     if (rv != 0)
         goto stop_http;
     (void)resources_measure(&s->resources, s->engine, &s->dir, &s->secure);
-    warn_of_old_data(s);
-    warn_of_outgrown_settings(s);
     discover_end(o);
     early_end(&s->early); /* whoever is let in from here on is not cut off */
     url_file_write(&s->url_file, &s->listeners.clients);
@@ -405,9 +340,15 @@ static int server_start(struct server *s, struct err *e)
         s->api.n_peer_urls = o->advertise_peer.n;
     follow_peer_scheme(s);
     s->catch_up.api = &s->api;
-    s->catch_up.peer_port_is_open = listeners_peer_port_is_open(&s->listeners, o);
-    s->catch_up.address_is_open =
-        o->address[0] != '\0' && listeners_client_port_is_plain(&s->listeners);
+    s->catch_up.warnings = &s->warnings;
+    s->warnings = (struct warnings){
+        .options = o,
+        .bootstrap = &s->bootstrap,
+        .api = &s->api,
+        .peer_port_is_open = listeners_peer_port_is_open(&s->listeners, o),
+        .address_is_open = o->address[0] != '\0' && listeners_client_port_is_plain(&s->listeners)};
+    warnings_of_old_data(&s->warnings);
+    warnings_of_outgrown_settings(&s->warnings);
     rv = metrics_start(&s->metrics, o, &s->listeners.metrics, &s->api, e);
     if (rv != 0)
         goto stop_engine;
@@ -501,7 +442,7 @@ static int next_end(struct server *s, const sigset_t *set)
     tell_manager(s);
     /* Without a leader it is too early to warn: the other members may not have called yet. */
     if (s->engine != NULL && engine_has_leader(s->engine))
-        warn_of_new_address(s);
+        warnings_of_new_address(&s->warnings);
     for (;;) {
         uint64_t ns = num_excess(look_ns, clock_mono_ns(&s->clock) - looked_ns);
         if (s->engine != NULL) {
@@ -517,8 +458,10 @@ static int next_end(struct server *s, const sigset_t *set)
             continue;
         looked_ns = clock_mono_ns(&s->clock);
         tell_manager(s);
-        warn_of_new_address(s);
-        warn_of_outgrown_settings(s);
+        if (s->engine != NULL) {
+            warnings_of_new_address(&s->warnings);
+            warnings_of_outgrown_settings(&s->warnings);
+        }
         secure_refresh(&s->secure, sig == SIGHUP);
         logs_rotate(&s->logs);
         if (sig != SIGHUP)
@@ -558,7 +501,7 @@ static int run(struct server *s, int argc, char **argv, struct err *e)
     if (rv != 0)
         return rv;
     options_warn_of_sources(&s->options);
-    warn_of_few_descriptors(descriptors);
+    warnings_of_few_descriptors(descriptors);
     resources_warn(&s->resources);
     systemd_start(&s->systemd);
     systemd_tell(&s->systemd, "STATUS=reading log and snapshots");
