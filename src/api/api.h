@@ -57,6 +57,9 @@ struct api {
     const char *listen_peer_urls; /* for people; NULL: none */
     const struct span *peer_urls; /* advertised; none unless the settings name them */
     unsigned n_peer_urls;
+    /* Not empty: the advertised URL is https, but the peer port serves this http URL until the next
+     * start, because the cluster listed this member with http. */
+    struct span plain_peer_url;
     struct span client_url; /* the first that is advertised */
     bool health_only;       /* /metrics, /health, /livez and /readyz, nothing else */
     /* Adds what the floors above know to /metrics; any thread. */

@@ -344,6 +344,11 @@ bool diagnosis_has_moved(const struct api *api, struct buf *message, struct buf 
     bool has_moved = self != NULL && self->info.n_peer_urls > 0 && api->n_peer_urls > 0 &&
                      !initial_cluster_same_urls(self->info.peer_urls, self->info.n_peer_urls,
                                                 api->peer_urls, api->n_peer_urls);
+    bool is_plain = api->plain_peer_url.len > 0;
+    /* A cluster gets peer TLS in rounds, and the others may have no certificates yet. */
+    if (has_moved && is_plain && roll.n > 1)
+        has_moved = !initial_cluster_same_urls(self->info.peer_urls, self->info.n_peer_urls,
+                                               &api->plain_peer_url, 1);
     for (const struct roll_row *row = roll.rows; has_moved && row < roll.rows + roll.n; row++) {
         struct member_status other;
         engine_member_status(api->engine, row->id, &other);
@@ -355,7 +360,9 @@ bool diagnosis_has_moved(const struct api *api, struct buf *message, struct buf 
         roll_join_urls(message, api->peer_urls, api->n_peer_urls, ",");
         buf_lit(message, " in its settings, but the cluster knows it at ");
         roll_join_urls(message, self->info.peer_urls, self->info.n_peer_urls, ",");
-        buf_printf(remedy, "Correct the setting, or run: copse member update %" PRIx64 " ",
+        buf_printf(remedy, "%s: copse member update %" PRIx64 " ",
+                   is_plain ? "Its peer port uses no certificate until you run this, and restart it"
+                            : "Correct the setting, or run",
                    self->id);
         roll_join_urls(remedy, api->peer_urls, api->n_peer_urls, ",");
         if (!engine_has_leader(api->engine))

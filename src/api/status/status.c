@@ -5,6 +5,7 @@
 #include "api/status/diagnosis.h"
 #include "api/status/metrics.h"
 #include "base/json/jsonw.h"
+#include "cluster/membership/initial_cluster.h"
 #include "data/store/read.h"
 
 #include <inttypes.h>
@@ -103,6 +104,12 @@ static void add_warnings(struct buf *b, const struct survey *s)
             b, "plain_url", self->info.name,
             "has --client-cert-auth, but other hosts can reach it over http without a certificate",
             "Remove the http URL from its listen-client-urls, or change its address to 127.0.0.1.");
+    if (s->api->plain_peer_url.len > 0 &&
+        initial_cluster_same_urls(self->info.peer_urls, self->info.n_peer_urls, s->api->peer_urls,
+                                  s->api->n_peer_urls))
+        add_warning(b, "plain_peer_port", self->info.name,
+                    "has an https peer URL now, but its peer port still serves http",
+                    "Restart it.");
 }
 
 static void status_handle(const struct api_call *call, struct api_result *out)

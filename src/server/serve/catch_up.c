@@ -8,10 +8,8 @@ static void on_read(struct quorum_read *read)
     struct catch_up *c = read->owner;
 
     if (read->code == V2_OK) {
-        struct store *store = engine_store(c->api->engine);
-
-        atomic_store(&c->api->caught_up_index, store_index(store));
-        warnings_of_open_access(c->warnings, store_accounts(store));
+        atomic_store(&c->api->caught_up_index, store_index(engine_store(c->api->engine)));
+        warnings_on_catch_up(c->warnings);
     } else {
         atomic_store(&c->has_started, false);
     }

@@ -125,13 +125,8 @@ static void warn_of_side(const struct options_tls *t, const struct url_list *url
     }
     if (plain == NULL || !(certificates || t->auto_tls || t->cert_auth || is_set(t->ca_file)))
         return;
-    if (find_url(urls, true) != NULL) { /* both: that may be meant, as long as it is known */
-        if (is_set(t->ca_file))
-            log_warn("tls.plain_url", LOG_SPAN("url", *plain),
-                     LOG_S("text", "this URL accepts connections without a certificate"),
-                     LOG_S("do", "remove it, or let only trusted hosts reach it"));
+    if (find_url(urls, true) != NULL) /* warnings.c judges a mix of both schemes */
         return;
-    }
     if (is_proxy && !t->cert_auth) /* it uses the other settings to call members */
         return;
     snprintf(reason, sizeof(reason), "the scheme of %.*s is http: it has no TLS",

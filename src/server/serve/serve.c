@@ -67,7 +67,6 @@ struct server {
     struct activated activated;
     struct listeners listeners;
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
-    struct span plain_peer_url;
     uint64_t turns;      /* of the engine, when the watchdog was last told */
 };
 
@@ -105,6 +104,7 @@ static void block_signals(sigset_t *set)
 static void on_turn_end(void *server, uint64_t index)
 {
     struct server *s = server;
+    warnings_on_turn_end(&s->warnings);
     http_server_turn_end(s->http, index);
 }
 
@@ -228,10 +228,7 @@ static void follow_peer_scheme(struct server *s)
     if (o->plain_peer_url == NULL || !peer_scheme_is_plain(s->engine, &s->bootstrap))
         return;
     memset(s->listeners.peers.tls, 0, sizeof(s->listeners.peers.tls));
-    s->plain_peer_url = span_of(o->plain_peer_url);
-    s->api.peer_urls = &s->plain_peer_url;
-    log_warn("peer.plain", LOG_S("reason", "the cluster lists this member with http, so its peer port does not use the certificate"),
-             LOG_S("do", "when all members have certificates, give it an https URL with copse member update, and restart it"));
+    s->api.plain_peer_url = span_of(o->plain_peer_url);
 }
 
 static int start_proxy(struct server *s, const struct buf *peer_urls, struct err *e)
@@ -239,6 +236,7 @@ static int start_proxy(struct server *s, const struct buf *peer_urls, struct err
     int rv = proxy_start_from(&s->proxy, &s->options, &s->activated, peer_urls, bodies_bytes(s),
                               s->resources.memory.limit_bytes, &s->secure, &s->listeners, e);
     if (rv == 0) {
+        warnings_of_proxy(&s->options);
         discover_end(&s->options);
         early_end(&s->early); /* from here on, a signal stops the proxy in order */
         url_file_write(&s->url_file, &s->listeners.clients);
@@ -341,14 +339,7 @@ static int server_start(struct server *s, struct err *e)
     follow_peer_scheme(s);
     s->catch_up.api = &s->api;
     s->catch_up.warnings = &s->warnings;
-    s->warnings = (struct warnings){
-        .options = o,
-        .bootstrap = &s->bootstrap,
-        .api = &s->api,
-        .peer_port_is_open = listeners_peer_port_is_open(&s->listeners, o),
-        .address_is_open = o->address[0] != '\0' && listeners_client_port_is_plain(&s->listeners)};
-    warnings_of_old_data(&s->warnings);
-    warnings_of_outgrown_settings(&s->warnings);
+    warnings_start(&s->warnings, o, &s->bootstrap, &s->api, &s->listeners);
     rv = metrics_start(&s->metrics, o, &s->listeners.metrics, &s->api, e);
     if (rv != 0)
         goto stop_engine;

@@ -5,6 +5,8 @@
 #include "base/log.h"
 #include "data/auth/grant.h"
 
+/* ---- starting ---- */
+
 /* Each connection is a descriptor. */
 void warnings_of_few_descriptors(unsigned limit)
 {
@@ -18,7 +20,7 @@ void warnings_of_few_descriptors(unsigned limit)
 
 /* If a single server ran on this machine before, its data directory wins over --initial-cluster.
  * The member then stays alone, which surprises whoever sets up the cluster. */
-void warnings_of_old_data(const struct warnings *w)
+static void warn_of_old_data(const struct warnings *w)
 {
     const struct initial_cluster *initial = &w->bootstrap->initial;
     struct engine_figures f;
@@ -66,21 +68,90 @@ void warnings_of_new_address(struct warnings *w)
     buf_fini(&remedy);
 }
 
-void warnings_of_open_access(const struct warnings *w, const struct accounts *accounts)
+/* ---- open ports ---- */
+
+static bool asks_for_certificate(const struct options_tls *t)
 {
+    return t->ca_file[0] != '\0';
+}
+
+/* An http URL beside an https one is named wherever it listens, because it is easily forgotten. */
+static void warn_of_plain_urls(const struct options_tls *t, const struct url_list *urls,
+                               bool is_open)
+{
+    bool has_https = false;
+
+    for (unsigned i = 0; i < urls->n; i++)
+        has_https = has_https || urls->tls[i];
+    for (unsigned i = 0; i < urls->n; i++)
+        if (!urls->tls[i] && asks_for_certificate(t) && (has_https || is_open))
+            log_warn("tls.plain_url", LOG_SPAN("url", urls->text[i]),
+                     LOG_S("text", "this URL accepts connections without a certificate"),
+                     LOG_S("do", "remove it, change it to https, or let only trusted hosts reach it"));
+}
+
+static void warn_of_peer_port(struct warnings *w, bool has_accounts)
+{
+    const struct options *o = w->options;
+    bool has_protection =
+        has_accounts || asks_for_certificate(&o->client_tls) || asks_for_certificate(&o->peer_tls);
+
+    if (!w->is_peer_port_unreported || !has_protection)
+        return;
+    w->is_peer_port_unreported = false;
+    log_warn("auth.peer_port_is_open",
+             LOG_S("urls", w->api->plain_peer_url.len > 0 ? o->plain_peer_url : o->listen_peer_urls),
+             LOG_S("effect", "whoever reaches the peer port can act as a member, and needs no "
+                             "password or certificate to read or write every key"),
+             LOG_S("do", "use https peer URLs with --peer-trusted-ca-file, as secure-later.md "
+                         "describes, or close the port with a firewall. A single server can set "
+                         "--listen-peer-urls to a loopback address"));
+}
+
+void warnings_of_proxy(const struct options *o)
+{
+    warn_of_plain_urls(&o->client_tls, &o->listen_client, false);
+}
+
+void warnings_start(struct warnings *w, const struct options *o, const struct bootstrap *b,
+                    const struct api *api, const struct listeners *listeners)
+{
+    w->options = o;
+    w->bootstrap = b;
+    w->api = api;
+    w->client_port_is_plain = listeners_client_port_is_plain(listeners);
+    w->is_peer_port_unreported = listeners_peer_port_is_open(listeners, o);
+    warn_of_old_data(w);
+    warnings_of_outgrown_settings(w);
+    warn_of_plain_urls(&o->client_tls, &o->listen_client, w->client_port_is_plain);
+    warn_of_plain_urls(&o->peer_tls, &o->listen_peer, false);
+    if (api->plain_peer_url.len > 0)
+        log_warn("peer.plain",
+                 LOG_S("reason", "the cluster lists this member with http, so its peer port does "
+                                 "not use the certificate"),
+                 LOG_S("do", "when all members have certificates, give it an https URL with copse "
+                             "member update, and restart it"));
+    warn_of_peer_port(w, api->needs_accounts);
+}
+
+void warnings_on_catch_up(struct warnings *w)
+{
+    const struct accounts *accounts = store_accounts(engine_store(w->api->engine));
     bool has_accounts = w->api->needs_accounts || accounts_enabled(accounts);
 
-    if (w->address_is_open && !has_accounts)
+    w->has_caught_up = true;
+    if (w->options->address[0] != '\0' && w->client_port_is_plain && !has_accounts)
         log_warn("auth.disabled",
                  LOG_S("effect", "whoever reaches the client port may read or write every key"),
-                 LOG_S("do", "set a password, as one-to-three.md describes"));
+                 LOG_S("do", "set a password, as server.md describes"));
     if (grant_guest_writes_all(accounts))
         log_warn("auth.guest_is_open", LOG_S("effect", GRANT_OPEN_GUEST_EFFECT),
                  LOG_S("do", GRANT_OPEN_GUEST_REMEDY));
-    if (w->peer_port_is_open && has_accounts)
-        log_warn("auth.peer_port_is_open", LOG_S("urls", w->api->listen_peer_urls),
-                 LOG_S("effect", "whoever reaches the peer port can act as a member, and needs no "
-                                 "password to read or write every key"),
-                 LOG_S("do", "use https peer URLs with --peer-trusted-ca-file, as secure-later.md "
-                             "describes, or close the port with a firewall"));
+    warn_of_peer_port(w, has_accounts);
+}
+
+void warnings_on_turn_end(struct warnings *w)
+{
+    if (w->has_caught_up && w->is_peer_port_unreported)
+        warn_of_peer_port(w, accounts_enabled(store_accounts(engine_store(w->api->engine))));
 }
