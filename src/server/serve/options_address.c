@@ -41,12 +41,10 @@ static void set_listen_url(struct options *o, size_t offset, const struct member
     struct buf urls = {0};
 
     if (o->from[options_row(offset)] == FROM_DEFAULT) {
-        member_address_listen_url(&urls, a, port, tls);
-        if (port == CLIENT_PORT && !tls && a->address_bytes > 0 &&
-            strcmp(a->host, "127.0.0.1") != 0) {
-            buf_printf(&urls, ",http://127.0.0.1:%u", a->ports[port]);
-            o->adds_loopback = true;
-        }
+        if (strcmp(a->host, "localhost") == 0)
+            member_address_url(&urls, a, port, tls);
+        else
+            member_address_listen_url(&urls, a, port, tls);
         set_urls(o, offset, &urls);
     } else if (!is_users(o, offset) && tls && span_starts(present, SPAN("http:"))) {
         buf_printf(&urls, "https%s", present.ptr + strlen("http"));
@@ -66,25 +64,24 @@ static void set_advertised_url(struct options *o, size_t offset, const struct me
     set_urls(o, offset, &url);
 }
 
-static int take_address(struct options *o, struct err *e)
+static int take_address(struct options *o, struct member_address *a, struct err *e)
 {
-    struct member_address a = {0};
     struct buf plain = {0};
 
-    if (member_address_read(&a, span_of(o->address), ADDRESS_FORM, e) != 0) {
+    if (member_address_read(a, span_of(o->address), ADDRESS_FORM, e) != 0) {
         err_wrap(e, "--address %.100s", o->address);
         return OPTIONS_BLAME(o, address, e);
     }
-    set_listen_url(o, AT(listen_client_urls), &a, CLIENT_PORT, has_certificate(&o->client_tls));
+    set_listen_url(o, AT(listen_client_urls), a, CLIENT_PORT, has_certificate(&o->client_tls));
     bool is_told_plain = is_users(o, AT(initial_advertise_peer_urls)) &&
                          strcasestr(o->initial_advertise_peer_urls, "https://") == NULL;
-    set_listen_url(o, AT(listen_peer_urls), &a, PEER_PORT,
+    set_listen_url(o, AT(listen_peer_urls), a, PEER_PORT,
                    has_certificate(&o->peer_tls) && !is_told_plain);
-    set_advertised_url(o, AT(advertise_client_urls), &a, CLIENT_PORT, o->listen_client_urls);
-    set_advertised_url(o, AT(initial_advertise_peer_urls), &a, PEER_PORT, o->listen_peer_urls);
+    set_advertised_url(o, AT(advertise_client_urls), a, CLIENT_PORT, o->listen_client_urls);
+    set_advertised_url(o, AT(initial_advertise_peer_urls), a, PEER_PORT, o->listen_peer_urls);
     if (has_certificate(&o->peer_tls) && !is_users(o, AT(listen_peer_urls)) &&
         !is_users(o, AT(initial_advertise_peer_urls))) {
-        member_address_url(&plain, &a, PEER_PORT, false);
+        member_address_url(&plain, a, PEER_PORT, false);
         o->plain_peer_url = mem_strdup(buf_cstr(&plain));
         buf_fini(&plain);
     }
@@ -130,11 +127,51 @@ static int take_join(struct options *o, struct err *e)
     return rv == 0 ? 0 : OPTIONS_BLAME(o, join, e);
 }
 
+/* Whether the list of members names another one at 127.0.0.1. Call it after take_join. */
+static bool has_member_at_loopback(const struct options *o)
+{
+    for (struct span rest = span_of(o->join[0] != '\0' ? o->join : o->initial_cluster);
+         rest.len > 0;) {
+        struct span url = span_cut(&rest, ',');
+
+        if (o->join[0] == '\0')
+            (void)span_cut(&url, '=');
+        url = peer_url_trim(url);
+
+        struct span host = peer_url_split(url).host;
+
+        if ((span_eq(host, SPAN("127.0.0.1")) || span_eq_nocase(host, "localhost")) &&
+            !peer_url_same(url, span_of(o->initial_advertise_peer_urls)))
+            return true;
+    }
+    return false;
+}
+
+/* Lets clients on this host connect without --endpoints, unless that would take the port of another
+ * member on the same host. */
+static void add_loopback(struct options *o, const struct member_address *a)
+{
+    struct buf urls = {0};
+
+    if (o->from[options_row(AT(listen_client_urls))] != FROM_DEFAULT ||
+        has_certificate(&o->client_tls) || a->address_bytes == 0 ||
+        strcmp(a->host, "127.0.0.1") == 0 || has_member_at_loopback(o))
+        return;
+    buf_printf(&urls, "%s,http://127.0.0.1:%u", o->listen_client_urls, a->ports[CLIENT_PORT]);
+    set_urls(o, AT(listen_client_urls), &urls);
+    o->adds_loopback = true;
+}
+
 int options_take_addresses(struct options *o, struct err *e)
 {
-    int rv = o->address[0] != '\0' ? take_address(o, e) : 0;
+    struct member_address a = {0};
+    int rv = o->address[0] != '\0' ? take_address(o, &a, e) : 0;
 
-    return rv == 0 && o->join[0] != '\0' ? take_join(o, e) : rv;
+    if (rv == 0 && o->join[0] != '\0')
+        rv = take_join(o, e);
+    if (rv == 0)
+        add_loopback(o, &a);
+    return rv;
 }
 
 void options_log_join(const struct options *o)
