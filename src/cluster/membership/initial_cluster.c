@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/proto/member_address.h"
 #include "base/proto/peer_url.h"
 #include "cluster/membership/etcd_ids.h"
 #include "data/codec/command.h"
@@ -126,12 +127,34 @@ void initial_cluster_fini(struct initial_cluster *f)
     *f = (struct initial_cluster){.n = 0};
 }
 
+bool initial_cluster_same_address(struct span a, struct span b)
+{
+    struct peer_url x = peer_url_split(a), y = peer_url_split(b);
+    struct member_address at_x = {0}, at_y = {0};
+    struct err ignored;
+    if (!span_eq(x.port, y.port))
+        return false;
+    if (member_address_read_host(&at_x, x.host, &ignored) != 0 ||
+        member_address_read_host(&at_y, y.host, &ignored) != 0)
+        return x.host.len > 0 && span_eq(x.host, y.host);
+    return strcmp(at_x.host, at_y.host) == 0;
+}
+
+static bool is_same_url(struct span a, struct span b)
+{
+    struct span scheme = peer_url_split(a).scheme;
+    if (peer_url_same(a, b))
+        return true;
+    return scheme.len == peer_url_split(b).scheme.len && initial_cluster_same_address(a, b) &&
+           strncasecmp(a.ptr, b.ptr, scheme.len) == 0;
+}
+
 /* Whether each URL of A is in B. */
 static bool are_among(const struct span *a, unsigned na, const struct span *b, unsigned nb)
 {
     for (unsigned i = 0; i < na; i++) {
         unsigned k = 0;
-        while (k < nb && !peer_url_same(a[i], b[k]))
+        while (k < nb && !is_same_url(a[i], b[k]))
             k++;
         if (k == nb)
             return false;

@@ -37,6 +37,9 @@ void initial_cluster_fini(struct initial_cluster *f);
 int initial_cluster_self(const struct initial_cluster *f, const char *text, struct span name,
                          const struct span *advertised, unsigned n, const struct founder **self,
                          struct err *e) CP_MUST_CHECK;
-/* The same URLs, in any order. */
+/* Whether two URLs have the same host and port, whatever their schemes. A host may be spelled in
+ * several ways, and --address turns it into small letters and the shortest form of an address. */
+bool initial_cluster_same_address(struct span a, struct span b);
+/* The same URLs, in any order, and with any spelling of their hosts. */
 bool initial_cluster_same_urls(const struct span *a, unsigned na, const struct span *b,
                                unsigned nb);

@@ -99,10 +99,12 @@ int remote_members_may_join(const struct remote_members *r, struct span from,
                             struct err *e)
 {
     const struct command_member *own = NULL;
-    for (unsigned i = 0; i < r->n; i++)
-        if (initial_cluster_same_urls(self->peer_urls, self->n_peer_urls, r->m[i].peer_urls,
-                                      r->m[i].n_peer_urls))
-            own = &r->m[i];
+    /* The cluster may list one URL in two spellings. Then this member's own spelling wins. */
+    for (const struct command_member *m = r->m; m < r->m + r->n; m++)
+        if (initial_cluster_same_urls(self->peer_urls, self->n_peer_urls, m->peer_urls,
+                                      m->n_peer_urls) &&
+            (own == NULL || span_eq(m->peer_urls[0], self->peer_urls[0])))
+            own = m;
     if (own == NULL)
         return err_set(e, ERR_NOT_FOUND,
                        "%.*s has not been added to cluster %" PRIx64 " (says %.*s): on one of its "

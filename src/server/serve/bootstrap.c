@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/proto/peer_url.h"
 #include "server/peer/join.h"
 #include "server/serve/discover.h"
 #include "server/serve/secure.h"
@@ -99,12 +98,9 @@ static bool is_new(const struct options *o)
 /* Whatever the scheme, which changes when TLS is enabled. */
 static bool is_own_url(const struct options *o, struct span url)
 {
-    struct peer_url other = peer_url_split(url);
-    for (unsigned i = 0; i < o->advertise_peer.n; i++) {
-        struct peer_url own = peer_url_split(o->advertise_peer.text[i]);
-        if (span_eq(own.host, other.host) && span_eq(own.port, other.port))
+    for (unsigned i = 0; i < o->advertise_peer.n; i++)
+        if (initial_cluster_same_address(o->advertise_peer.text[i], url))
             return true;
-    }
     return false;
 }
 
