@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "server/peer/join.h"
 #include "server/serve/discover.h"
 #include "server/serve/secure.h"
 #include "storage/disk/advice.h"
@@ -339,54 +338,92 @@ static bool lists(const struct remote_members *r, uint64_t id)
     return false;
 }
 
-static bool share_a_member(const struct remote_members *a, const struct remote_members *b)
+static bool has_address(const struct remote_members *r, const struct span *urls, unsigned n)
 {
-    for (const struct command_member *m = a->m; m < a->m + a->n; m++)
-        for (const struct command_member *k = b->m; k < b->m + b->n; k++)
-            if (initial_cluster_same_urls(m->peer_urls, m->n_peer_urls, k->peer_urls,
-                                          k->n_peer_urls))
-                return true;
+    for (const struct command_member *m = r->m; m < r->m + r->n; m++)
+        for (unsigned i = 0; i < m->n_peer_urls; i++)
+            for (unsigned k = 0; k < n; k++)
+                if (initial_cluster_same_address(m->peer_urls[i], urls[k]))
+                    return true;
     return false;
 }
 
-/* Refuses a directory of another cluster than that of the members named. But if one of them knows
- * this member, and the two clusters have no peer URL in common, the list is only out of date.
+static bool is_foreign(const struct bootstrap *b, const struct join_answer *a)
+{
+    return a->remote.n > 0 && a->remote.cluster_id != b->cluster_id;
+}
+
+/* Whether the settings name another member of OWN, which has not answered for another cluster. */
+static bool names_a_member(const struct bootstrap *b, const struct remote_members *own)
+{
+    for (unsigned i = 0; i < b->n_others; i++)
+        if (!is_foreign(b, &b->answers[i]) &&
+            has_address(own, b->others[i].peer_urls, b->others[i].n_peer_urls))
+            return true;
+    return false;
+}
+
+/* Whether the cluster FOREIGN lists this member, or another one of OWN. */
+static bool claims_a_member(const struct bootstrap *b, const struct remote_members *foreign,
+                            const struct remote_members *own)
+{
+    for (const struct command_member *m = own->m; m < own->m + own->n; m++)
+        if (has_address(foreign, m->peer_urls, m->n_peer_urls))
+            return true;
+    return has_address(foreign, b->self.peer_urls, b->self.n_peer_urls);
+}
+
+/* The list is only out of date if it still names a member of this cluster, and the two clusters
+ * have no member in common. A running member knows best who the members are, but after a power cut
+ * none is running yet. */
+int bootstrap_check_list(const struct bootstrap *b, const struct options *o,
+                         const struct member_table *stored, struct err *e)
+{
+    const char *flag = o->join_peers.n > 0 ? "join" : "initial-cluster";
+    struct remote_members on_disk = {.n = stored->n};
+    for (unsigned i = 0; i < stored->n; i++)
+        member_read(stored->m[i].info, &on_disk.m[i]);
+    const struct remote_members *own = b->remote.n > 0 ? &b->remote : &on_disk;
+    bool is_expected = b->remote.n > 0 || names_a_member(b, own);
+    for (const struct join_answer *a = b->answers; a < b->answers + b->n_others; a++) {
+        if (!is_foreign(b, a))
+            continue;
+        if (!is_expected || claims_a_member(b, &a->remote, own)) {
+            err_set(e, ERR_FOREIGN,
+                    "%s holds member %" PRIx64 " of cluster %" PRIx64 ", and %.*s belongs to "
+                    "cluster %" PRIx64 ". If this data is right, stop that server or remove "
+                    "it from --%s. If not, give another --data-dir, or move the subdirectory "
+                    "member away and run copse member add there",
+                    o->data_dir, b->member_id, b->cluster_id, (int)a->from.len, a->from.ptr,
+                    a->remote.cluster_id, flag);
+            return blame_list(o, e);
+        }
+        log_warn("bootstrap.stale_list", LOG_S("flag", flag), LOG_SPAN("url", a->from),
+                 LOG_S("reason", "this server belongs to another cluster"),
+                 LOG_S("do", "remove it from that setting"));
+    }
+    return 0;
+}
+
+/* Keeps the answers for bootstrap_check_list if one comes from another cluster.
  * A member that was killed while it joined may have a log in which all have gone since: what the
  * others say counts until it has come to its own place. */
-static int ask_neighbours(struct bootstrap *b, const struct found *f, const struct options *o,
-                          struct err *e)
+static void ask_neighbours(struct bootstrap *b)
 {
-    if (b->n_others == 0 || b->initial.cluster_id == f->cluster_id)
-        return 0;
-    const char *flag = o->join_peers.n > 0 ? "join" : "initial-cluster";
+    if (b->n_others == 0 || b->initial.cluster_id == b->cluster_id)
+        return;
     struct join_answer *answers = answers_new(), *end = answers + ask_others(b, answers);
-    int rv = 0;
-    for (struct join_answer *a = answers; a < end && b->remote.n == 0; a++) {
-        if (a->remote.cluster_id == f->cluster_id && lists(&a->remote, f->member_id)) {
+    for (struct join_answer *a = answers; a < end; a++) {
+        if (is_foreign(b, a)) {
+            b->answers = answers;
+        } else if (b->remote.n == 0 && lists(&a->remote, b->member_id)) {
             b->remote = a->remote;
             a->remote = (struct remote_members){.n = 0};
+            join_those_of_roster(b);
         }
     }
-    for (const struct join_answer *a = answers; a < end && rv == 0; a++) {
-        if (a->remote.n == 0 || a->remote.cluster_id == f->cluster_id)
-            continue;
-        if (b->remote.n > 0 && !share_a_member(&b->remote, &a->remote))
-            log_warn("bootstrap.stale_list", LOG_S("flag", flag), LOG_SPAN("url", a->from),
-                     LOG_S("reason", "this server belongs to another cluster"),
-                     LOG_S("do", "remove it from that setting"));
-        else
-            rv = err_set(e, ERR_FOREIGN,
-                         "%s holds member %" PRIx64 " of cluster %" PRIx64 ", and %.*s belongs to "
-                         "cluster %" PRIx64 ". If this data is right, stop that server or remove "
-                         "it from --%s. If not, give another --data-dir, or move the subdirectory "
-                         "member away and run copse member add there",
-                         o->data_dir, f->member_id, f->cluster_id, (int)a->from.len, a->from.ptr,
-                         a->remote.cluster_id, flag);
-    }
-    answers_free(answers);
-    if (rv == 0 && b->remote.n > 0)
-        join_those_of_roster(b);
-    return rv == 0 ? 0 : blame_list(o, e);
+    if (b->answers == NULL)
+        answers_free(answers);
 }
 
 /* A list that does not name a member with data is left over from another use of its host. */
@@ -412,8 +449,11 @@ static int go_on(struct bootstrap *b, const struct found *f, const struct option
         return f->filled
                    ? 0
                    : err_set(e, ERR_USAGE, "%s: nothing is in %s yet", ignored.text, o->data_dir);
-    if (f->filled)
-        return is_list_left_over(b, o) ? 0 : ask_neighbours(b, f, o, e);
+    if (f->filled) {
+        if (!is_list_left_over(b, o))
+            ask_neighbours(b);
+        return 0;
+    }
     int rv = found_or_join(b, o, systemd, f->member_id, e);
     if (rv == 0 && (b->cluster_id != f->cluster_id || b->member_id != f->member_id))
         rv = err_set(e, ERR_FOREIGN,
@@ -488,5 +528,7 @@ void bootstrap_end(struct bootstrap *b)
 {
     initial_cluster_fini(&b->initial);
     remote_members_fini(&b->remote);
+    if (b->answers != NULL)
+        answers_free(b->answers);
     *b = (struct bootstrap){.n_founders = 0};
 }

@@ -1,12 +1,14 @@
 /* bootstrap: which member of which cluster this is: what its log says, or else what the flags and
  * the members that run already say. Everything that is wrong is refused here, before anything is
- * written. */
+ * added to the log. */
 #pragma once
 
 #include "base/systemd.h"
 #include "cluster/membership/initial_cluster.h"
+#include "cluster/membership/member_table.h"
 #include "cluster/membership/remote_members.h"
 #include "net/call/trust.h"
+#include "server/peer/join.h"
 #include "server/serve/options.h"
 
 struct bootstrap {
@@ -23,6 +25,7 @@ struct bootstrap {
     struct initial_cluster initial;
     struct remote_members remote;
     struct founder members[LIMIT_MEMBERS]; /* of the remote */
+    struct join_answer *answers; /* of the others, if one is in another cluster; else NULL */
 };
 
 /* May ask other members: for some seconds, or with --join until this member has been added.
@@ -30,7 +33,13 @@ struct bootstrap {
  * failure too. */
 int bootstrap_begin(struct bootstrap *b, const struct options *o, const struct systemd *systemd,
                     struct err *e) CP_MUST_CHECK;
-/* The part of it that asks nobody: the data directory, and the flags where they count. */
+/* Call this if b->answers is set, with the members that the data directory knows. Returns
+ * ERR_FOREIGN if the data may be left from an earlier use of this host. Only warns if it is the list
+ * of members in the settings that is out of date. */
+int bootstrap_check_list(const struct bootstrap *b, const struct options *o,
+                         const struct member_table *stored, struct err *e) CP_MUST_CHECK;
+/* The part of bootstrap_begin that asks nobody: the data directory, and the flags where they
+ * count. */
 int bootstrap_check(const struct options *o, struct err *e) CP_MUST_CHECK;
 /* Does the log say who this is? Then neither flags nor discovery do. */
 int bootstrap_is_member(const char *data_dir, bool *is, struct err *e) CP_MUST_CHECK;

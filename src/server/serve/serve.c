@@ -136,6 +136,12 @@ static int check_force(void *server, const struct member_table *members, struct 
     return force_flag_check_others(&s->bootstrap, members, e);
 }
 
+static int check_list(void *server, const struct member_table *members, struct err *e)
+{
+    const struct server *s = server;
+    return bootstrap_check_list(&s->bootstrap, &s->options, members, e);
+}
+
 /* Peer server's thread, between peer_open and peer_close. */
 static bool is_removed(void *server, uint64_t id)
 {
@@ -185,6 +191,7 @@ static int start_engine(struct server *s, struct err *e)
     int rv = peer_new(&s->peer, &peer_conf, e);
     if (rv != 0)
         return rv;
+    bool forces = o->force_new_cluster && !force_flag_is_spent(&s->dir);
     struct engine_conf conf = {.dir = &s->dir,
                                .cluster_id = b->cluster_id,
                                .member_id = b->member_id,
@@ -192,8 +199,10 @@ static int start_engine(struct server *s, struct err *e)
                                .joins = b->joins,
                                .n_founders = b->n_founders,
                                .founders = b->founders,
-                               .force_new = o->force_new_cluster && !force_flag_is_spent(&s->dir),
-                               .check_force = check_force,
+                               .force_new = forces,
+                               .check_members = forces               ? check_force
+                                                : b->answers != NULL ? check_list
+                                                                     : NULL,
                                .root_hash = span_of(o->auth_root_hash),
                                .wire = peer_wire(s->peer),
                                .name = span_of(o->name),

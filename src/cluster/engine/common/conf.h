@@ -29,9 +29,9 @@ struct engine_conf {
     /* Of the members that the directory knows, only this one is left: it goes on alone with the
      * data. */
     bool force_new;
-    /* Called before force_new removes any of these members. An error fails the start. May be NULL.
-     */
-    int (*check_force)(void *ctx, const struct member_table *members, struct err *e);
+    /* Called at the start with the members that the directory knows, before an entry is added to
+     * the log. An error fails the start. May be NULL. */
+    int (*check_members)(void *ctx, const struct member_table *members, struct err *e);
     /* Not empty: as leader, this member turns accounts on if they are off. Root gets the password
      * with this hash, and guests get no rights. */
     struct span root_hash;

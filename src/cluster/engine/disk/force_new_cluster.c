@@ -54,15 +54,6 @@ static unsigned append_removals(const struct startup *s, struct log_entries *log
     return n;
 }
 
-static int check_members(const struct startup *s, const struct log_entries *log, struct err *err)
-{
-    struct member_table t = {.n = 0};
-    known_members_foresee(&s->state->members, log->entries, log->n, &t);
-    int rv = s->conf->check_force != NULL ? s->conf->check_force(s->conf->ctx, &t, err) : 0;
-    member_table_fini(&t);
-    return rv;
-}
-
 int force_new_cluster(const struct startup *s, struct log_entries *log, struct err *err)
 {
     if (is_alone_already(s, log)) {
@@ -70,9 +61,6 @@ int force_new_cluster(const struct startup *s, struct log_entries *log, struct e
                  LOG_S("do", "--force-new-cluster is not needed any more"));
         return 0;
     }
-    int rv = check_members(s, log, err);
-    if (rv != 0)
-        return rv;
     size_t before = log->n;
     uint64_t term = log->end.term + 1;
     append_raise(log, term);
@@ -82,7 +70,7 @@ int force_new_cluster(const struct startup *s, struct log_entries *log, struct e
     disk_log_state(s->log, term, s->env->self);
     disk_log_entries(s->log, log->end.base_index + before + 1, log->entries + before,
                      (unsigned)(log->n - before));
-    rv = disk_log_sync(s->log, err);
+    int rv = disk_log_sync(s->log, err);
     if (rv != 0)
         return rv;
     log->end.term = term;

@@ -9,6 +9,6 @@ struct startup;
  * read behind the newest snapshot. */
 bool is_alone_already(const struct startup *s, const struct log_entries *log);
 /* Before consensus starts: ends the log with the removal of all others, durably. Does nothing when
- * there are none. Fails where the disk has no room, or if engine_conf.check_force does. */
+ * there are none. Fails where the disk has no room. */
 int force_new_cluster(const struct startup *s, struct log_entries *log,
                       struct err *err) CP_MUST_CHECK;

@@ -90,6 +90,15 @@ static int settle_log(const struct startup *s, struct log_entries *r, struct err
     return disk_log_sync(s->log, err);
 }
 
+static int check_members(const struct startup *s, const struct log_entries *r, struct err *err)
+{
+    struct member_table t = {.n = 0};
+    known_members_foresee(&s->state->members, r->entries, r->n, &t);
+    int rv = s->conf->check_members(s->conf->ctx, &t, err);
+    member_table_fini(&t);
+    return rv;
+}
+
 /* What was read becomes the log that goes on. */
 static int take_up_log(const struct startup *s, struct log_entries *r, bool fresh, struct err *err)
 {
@@ -98,6 +107,8 @@ static int take_up_log(const struct startup *s, struct log_entries *r, bool fres
                        "%s has snapshots and %s no log; put it back, or " LOG_WHAT_TO_DO,
                        s->conf->dir->snap, s->conf->dir->wal);
     int rv = settle_log(s, r, err);
+    if (rv == 0 && s->conf->check_members != NULL)
+        rv = check_members(s, r, err);
     if (rv != 0)
         return rv;
     /* What stands behind the snapshot makes the next one due, whoever wrote it. */
