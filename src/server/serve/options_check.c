@@ -181,6 +181,7 @@ static int check_words(struct options *o, struct err *e)
         struct buf b = {0};
         buf_printf(&b, "%s.copse", o->name);
         options_replace(&o->data_dir, buf_cstr(&b));
+        o->has_named_data_dir = true;
         buf_fini(&b);
     }
     return 0;

@@ -3,7 +3,11 @@
 #include "api/status/diagnosis.h"
 #include "base/descriptors.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "data/auth/grant.h"
+#include "storage/disk/datadir.h"
+
+#include <glob.h>
 
 /* ---- starting ---- */
 
@@ -35,6 +39,38 @@ static void warn_of_old_data(const struct warnings *w)
                                  "run, so --initial-cluster is ignored"),
                  LOG_S("do", "to join the members that it names, stop this server, move the "
                              "subdirectory member out of that directory, and start again"));
+}
+
+/* The default data directory follows --name, so a new name looks like a loss of all data. The
+ * directories of running servers are locked, and so is this server's own. */
+static void warn_of_data_beside(const struct warnings *w)
+{
+    const struct bootstrap *b = w->bootstrap;
+    bool founds_alone = !b->joins && b->n_founders == 1;
+    glob_t found;
+
+    if (!founds_alone || !w->options->has_named_data_dir || glob("*.copse", 0, NULL, &found) != 0)
+        return;
+    for (char **path = found.gl_pathv; *path != NULL; path++) {
+        struct datadir dir;
+        struct err ignored;
+        long holder;
+
+        if (datadir_look(&dir, *path, &holder, &ignored) != 0)
+            continue;
+        datadir_close(&dir);
+        if (holder != 0)
+            continue;
+
+        char *remedy = mem_printf("to serve that data, restart with --data-dir %s", *path);
+
+        log_warn("datadir.other_beside", LOG_S("dir", w->options->data_dir), LOG_S("other", *path),
+                 LOG_S("reason", "the default data directory follows --name, so this server "
+                                 "starts empty, beside the data of an earlier run"),
+                 LOG_S("do", remedy));
+        mem_free(remedy);
+    }
+    globfree(&found);
 }
 
 /* The first member of a cluster that has grown still has the settings of a single server. Nothing
@@ -85,9 +121,10 @@ static void warn_of_plain_urls(const struct options_tls *t, const struct url_lis
         has_https = has_https || urls->tls[i];
     for (unsigned i = 0; i < urls->n; i++)
         if (!urls->tls[i] && asks_for_certificate(t) && (has_https || is_open))
-            log_warn("tls.plain_url", LOG_SPAN("url", urls->text[i]),
-                     LOG_S("text", "this URL accepts connections without a certificate"),
-                     LOG_S("do", "remove it, change it to https, or let only trusted hosts reach it"));
+            log_warn(
+                "tls.plain_url", LOG_SPAN("url", urls->text[i]),
+                LOG_S("text", "this URL accepts connections without a certificate"),
+                LOG_S("do", "remove it, change it to https, or let only trusted hosts reach it"));
 }
 
 static void warn_of_peer_port(struct warnings *w, bool has_accounts)
@@ -99,13 +136,14 @@ static void warn_of_peer_port(struct warnings *w, bool has_accounts)
     if (!w->is_peer_port_unreported || !has_protection)
         return;
     w->is_peer_port_unreported = false;
-    log_warn("auth.peer_port_is_open",
-             LOG_S("urls", w->api->plain_peer_url.len > 0 ? o->plain_peer_url : o->listen_peer_urls),
-             LOG_S("effect", "whoever reaches the peer port can act as a member, and needs no "
-                             "password or certificate to read or write every key"),
-             LOG_S("do", "use https peer URLs with --peer-trusted-ca-file, as secure-later.md "
-                         "describes, or close the port with a firewall. A single server can set "
-                         "--listen-peer-urls to a loopback address"));
+    log_warn(
+        "auth.peer_port_is_open",
+        LOG_S("urls", w->api->plain_peer_url.len > 0 ? o->plain_peer_url : o->listen_peer_urls),
+        LOG_S("effect", "whoever reaches the peer port can act as a member, and needs no "
+                        "password or certificate to read or write every key"),
+        LOG_S("do", "use https peer URLs with --peer-trusted-ca-file, as secure-later.md "
+                    "describes, or close the port with a firewall. A single server can set "
+                    "--listen-peer-urls to a loopback address"));
 }
 
 void warnings_of_proxy(const struct options *o)
@@ -122,6 +160,7 @@ void warnings_start(struct warnings *w, const struct options *o, const struct bo
     w->client_port_is_plain = listeners_client_port_is_plain(listeners);
     w->is_peer_port_unreported = listeners_peer_port_is_open(listeners, o);
     warn_of_old_data(w);
+    warn_of_data_beside(w);
     warnings_of_outgrown_settings(w);
     warn_of_plain_urls(&o->client_tls, &o->listen_client, w->client_port_is_plain);
     warn_of_plain_urls(&o->peer_tls, &o->listen_peer, false);
