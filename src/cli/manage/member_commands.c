@@ -215,6 +215,31 @@ static void show_short_form(const json_t *members, const char *id, const char *n
     buf_fini(&line);
 }
 
+/* Warns and returns true if the peer URL of the new member, which has this ID, has the client port
+ * of a present member. */
+static bool warn_of_client_port(const json_t *members, const char *id, const char *peer_url)
+{
+    uint64_t port = port_of(peer_url_split(peer_url_trim(span_of(peer_url))));
+    json_t *m, *url;
+    size_t i, k;
+
+    json_array_foreach(members, i, m)
+    {
+        json_array_foreach(json_object_get(m, "clientURLs"), k, url)
+        {
+            if (port_of(peer_url_split(span_of(json_text(url)))) != port)
+                continue;
+            fprintf(stderr,
+                    "\nWarning: %u is the client port of %s, but a member is added with its peer "
+                    "port, which is %d by default. If that was a mistake, undo the addition, and "
+                    "add the member again:\n  copse member remove %s\n",
+                    (unsigned)port, member_text(m, "name"), MEMBER_CLIENT_PORT + 1, id);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Adds what the printed variables leave out. ID is that of the new member. */
 static void advise_on_addition(const json_t *members, const char *id, const struct opts *o)
 {
@@ -223,7 +248,8 @@ static void advise_on_addition(const json_t *members, const char *id, const stru
     if (strcmp(member_text(first, "id"), id) == 0)
         first = json_array_get(members, 1);
     fflush(stdout);
-    show_short_form(members, id, o->args[0], o->args[1]);
+    if (!warn_of_client_port(members, id, o->args[1]))
+        show_short_form(members, id, o->args[0], o->args[1]);
     warn_of_loopback(members);
     if (json_array_size(members) == 2)
         fprintf(stderr,
