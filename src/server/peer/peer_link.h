@@ -22,6 +22,9 @@ struct sent_snapshot {
     uint64_t index, term, leader_term;
 };
 
+/* How a stream has ended, or has failed to begin. */
+enum link_end { LINK_DOWN, LINK_UNREACHABLE, LINK_REFUSED, LINK_REMOVED_US, LINK_ENDS };
+
 struct peer_link {
     /* Fixed. */
     uint64_t id;
@@ -55,8 +58,10 @@ struct peer_link {
     unsigned tried;             /* URLs in a row without success */
     unsigned refused;           /* of these, since the last rest: where nobody listens */
     uint64_t retry_ms, backoff_ms;
-    bool hung;     /* the peer has closed its side */
-    unsigned told; /* a bit for each peer_refusal that has had its warning since it was up */
+    bool hung; /* the peer has closed its side */
+    /* Since it was up: a bit for each peer_refusal that has had its warning, and for each that was
+     * logged with that end. */
+    unsigned warned, logged[LINK_ENDS];
 };
 
 /* Copies the URLs. One reference. */

@@ -136,7 +136,8 @@ static void note_up(struct stream_sender *n, struct peer_link *l)
     else
         share_socket(n, l, fd);
     log_info("peer.up", LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]));
-    l->told = 0;
+    l->warned = 0;
+    memset(l->logged, 0, sizeof(l->logged));
     l->tried = l->refused = 0;
     l->backoff_ms = 0;
     atomic_store(&l->refusal, REFUSAL_NONE);
@@ -145,15 +146,23 @@ static void note_up(struct stream_sender *n, struct peer_link *l)
 }
 
 /* Warns once when the peer goes away, and once more for each cause that somebody must mend, such as
- * a certificate. REFUSAL_OTHER is no such cause, because it is normal while members change. */
-static void tell_down(struct peer_link *l, const char *event, const char *reason)
+ * a certificate. REFUSAL_OTHER is no such cause, because it is normal while members change. But
+ * `copse status` sends users to these events, so each is logged once at level info at least. */
+static void tell_down(struct peer_link *l, enum link_end end, const char *reason)
 {
+    static const char *const events[LINK_ENDS] = {[LINK_DOWN] = "peer.down",
+                                                  [LINK_UNREACHABLE] = "peer.unreachable",
+                                                  [LINK_REFUSED] = "peer.refused",
+                                                  [LINK_REMOVED_US] = "peer.removed_us"};
     enum peer_refusal refusal = atomic_load(&l->refusal);
     unsigned cause = 1U << (refusal == REFUSAL_OTHER ? REFUSAL_NONE : refusal);
-    enum log_level level = (l->told & cause) != 0 ? LOG_DEBUG : LOG_WARN;
+    enum log_level level = (l->warned & cause) == 0                  ? LOG_WARN
+                           : (l->logged[end] & (1U << refusal)) == 0 ? LOG_INFO
+                                                                     : LOG_DEBUG;
 
-    l->told |= cause | 1U << REFUSAL_NONE;
-    log_at(level, event, LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]),
+    l->warned |= cause | 1U << REFUSAL_NONE;
+    l->logged[end] |= 1U << refusal;
+    log_at(level, events[end], LOG_MEMBER("peer", l->id), LOG_S("url", l->urls[l->url]),
            LOG_S("reason", reason));
 }
 
@@ -200,16 +209,16 @@ static void end_of_stream(struct stream_sender *n, struct peer_link *l)
 
     atomic_store(&l->refusal, refusal_of(&l->request.call));
     if (status == 410) {
-        tell_down(l, "peer.removed_us", reason);
+        tell_down(l, LINK_REMOVED_US, reason);
         n->conf.removed(n->conf.ctx, l->id);
     } else if (atomic_load(&l->refusal) == REFUSAL_ETCD) {
-        tell_down(l, "peer.refused",
+        tell_down(l, LINK_REFUSED,
                   "it responds as etcd, which cannot be in one cluster with copse; move that host "
                   "too, or correct the peer URL if it is a client URL");
     } else if (status != 0) {
-        tell_down(l, "peer.refused", reason);
+        tell_down(l, LINK_REFUSED, reason);
     } else {
-        tell_down(l, was_up ? "peer.down" : "peer.unreachable", reason);
+        tell_down(l, was_up ? LINK_DOWN : LINK_UNREACHABLE, reason);
     }
     hang_up(l);
     plan_retry(n, l, was_up && status == 0, rc == CURLE_COULDNT_CONNECT);
@@ -265,7 +274,7 @@ static void take_probe(struct stream_sender *n, uint64_t id)
 
     if (l == NULL || !atomic_load_explicit(&l->up, memory_order_relaxed))
         return;
-    tell_down(l, "peer.down", "it closed the connection");
+    tell_down(l, LINK_DOWN, "it closed the connection");
     hang_up(l);
     plan_retry(n, l, true, false);
 }
