@@ -36,7 +36,7 @@ def test_http():
 
 
 def test_address_without_accounts():
-    for host, is_open in ("localhost", True), ("127.0.0.1", False):  # for a name, it listens on all addresses
+    for host, is_open in ("db1.test", True), ("localhost", False), ("127.0.0.1", False):  # for db1.test, it listens on all addresses
         server = Member()
         address = "%s:%d:%s" % (host, server.port, server.peer.rpartition(":")[2])
         server.words = lambda *_, s=server, a=address: ["serve", "--data-dir", s.data, "--address", a]

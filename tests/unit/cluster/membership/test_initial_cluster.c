@@ -19,6 +19,24 @@ static struct initial_cluster parse(const char *text, const char *token)
     return f;
 }
 
+TEST(a_host_has_several_spellings)
+{
+    static const struct {
+        const char *a, *b;
+        bool same;
+    } rows[] = {{"http://Node2:2380", "HTTP://node2:2380", true},
+                {"http://[FD00:0::2]:2380", "http://[fd00::2]:2380", true},
+                {"http://node2:2380", "https://node2:2380", false},
+                {"http://node2:2380", "unix://node2:2380", false},
+                {"http://node2:2380", "http://node2:2381", false},
+                {"http://node2:2380", "http://node3:2380", false},
+                {"http://a!:2380", "http://b!:2380", false}};
+    for (size_t i = 0; i < CP_COUNT(rows); i++) {
+        struct span a = span_of(rows[i].a), b = span_of(rows[i].b);
+        ck_assert_msg(initial_cluster_same_urls(&a, 1, &b, 1) == rows[i].same, "%s", rows[i].a);
+    }
+}
+
 TEST(ids_of_etcd)
 {
     struct initial_cluster f = parse("default=http://localhost:2380", "etcd-cluster");
