@@ -6,8 +6,7 @@
 #include "base/mem.h"
 #include "data/auth/grant.h"
 #include "storage/disk/datadir.h"
-
-#include <glob.h>
+#include "storage/disk/diskio.h"
 
 /* ---- starting ---- */
 
@@ -41,36 +40,39 @@ static void warn_of_old_data(const struct warnings *w)
                              "subdirectory member out of that directory, and start again"));
 }
 
-/* The default data directory follows --name, so a new name looks like a loss of all data. The
- * directories of running servers are locked, and so is this server's own. */
-static void warn_of_data_beside(const struct warnings *w)
+/* The directories of running servers are locked, and so is this server's own. */
+static int warn_if_unused_data(void *warnings, const char *name)
 {
-    const struct bootstrap *b = w->bootstrap;
-    bool founds_alone = !b->joins && b->n_founders == 1;
-    glob_t found;
+    const struct warnings *w = warnings;
+    const char *suffix = strrchr(name, '.');
+    struct datadir dir;
+    struct err ignored;
+    long holder;
 
-    if (!founds_alone || !w->options->has_named_data_dir || glob("*.copse", 0, NULL, &found) != 0)
-        return;
-    for (char **path = found.gl_pathv; *path != NULL; path++) {
-        struct datadir dir;
-        struct err ignored;
-        long holder;
+    if (suffix == NULL || strcmp(suffix, ".copse") != 0 ||
+        datadir_look(&dir, name, &holder, &ignored) != 0)
+        return 0;
+    datadir_close(&dir);
+    if (holder != 0)
+        return 0;
 
-        if (datadir_look(&dir, *path, &holder, &ignored) != 0)
-            continue;
-        datadir_close(&dir);
-        if (holder != 0)
-            continue;
+    char *remedy = mem_printf("to serve that data, restart with --data-dir %s", name);
 
-        char *remedy = mem_printf("to serve that data, restart with --data-dir %s", *path);
+    log_warn("datadir.other_beside", LOG_S("dir", w->options->data_dir), LOG_S("other", name),
+             LOG_S("reason", "the default data directory follows --name, so this server starts "
+                             "empty, beside the data of an earlier run"),
+             LOG_S("do", remedy));
+    mem_free(remedy);
+    return 0;
+}
 
-        log_warn("datadir.other_beside", LOG_S("dir", w->options->data_dir), LOG_S("other", *path),
-                 LOG_S("reason", "the default data directory follows --name, so this server "
-                                 "starts empty, beside the data of an earlier run"),
-                 LOG_S("do", remedy));
-        mem_free(remedy);
-    }
-    globfree(&found);
+/* A new --name looks like a loss of all data. A directory that cannot be listed gets no warning. */
+static void warn_of_data_beside(struct warnings *w)
+{
+    bool founds_alone = !w->bootstrap->joins && w->bootstrap->n_founders == 1;
+
+    if (founds_alone && w->options->has_named_data_dir)
+        (void)diskio_system.list(NULL, ".", warn_if_unused_data, w);
 }
 
 /* The first member of a cluster that has grown still has the settings of a single server. Nothing
