@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick
-"""The command of the unit copse-backup, with a calendar that the test sets."""
+"""The command of the unit copse-backup, with a calendar that the test sets, and with the account and settings of doc/server.md."""
 import os
 import pathlib
 import shutil
@@ -11,15 +11,20 @@ from lib.harness import run
 from lib.lan import script_of
 from lib.member import Member, environment, free_url
 from lib.page import write_patient_copse
+from lib.procedure import Manual
 
 UNIT = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse-backup.service.in")
+
+
+def script_of_unit():
+    return script_of(UNIT.read_text(encoding="utf-8").replace("/etc/copse/", "./").replace("%%", "%"))
 
 
 def test_thursdays_backup_is_still_there_on_monday():
     with Member() as m:
         top = pathlib.Path(m.dir)
         write_patient_copse(top / "copse")
-        script = script_of(UNIT.read_text(encoding="utf-8").replace("/etc/copse/", "./").replace("%%", "%"))
+        script = script_of_unit()
 
         def stand_in(name, command):
             (top / name).write_text("#!/bin/sh\n%s\n" % command)
@@ -43,6 +48,20 @@ def test_thursdays_backup_is_still_there_on_monday():
         assert back_up("Thursday 22:00", free_url()) != 0 and files() == kept
         stand_in("cp", 'echo half >"$2"; exit 1')
         assert back_up("Thursday 22:00") != 0 and files().keys() == kept.keys() and files()["Thu.jsonl"] == kept["Thu.jsonl"]
+
+
+def test_the_settings_of_the_manual_work_on_a_server_with_a_password():
+    manual = Manual()
+    steps = manual.steps("set-password") + manual.steps("backup-timer")[:-1]  # the last step needs systemd
+    with Member() as m:
+        top = pathlib.Path(m.dir)
+        write_patient_copse(top / "copse")
+        env = environment(PATH="%s:%s" % (top, os.environ["PATH"]))
+        typed = "".join(block.command for step in steps for block in step.blocks)
+        typed = typed.replace("http://127.0.0.1:2379", m.url).replace("/etc/copse/", "./").replace("/var/backups/copse", "backups")
+        subprocess.run(["sh", "-ec", typed], cwd=top, env={**env, "HOME": m.dir, "COPSE_ENDPOINTS": m.url}, check=True)
+        subprocess.run(["sh", "-c", script_of_unit(), "sh", "", "pid"], cwd=top, env=env, check=True)
+        assert len(list((top / "backups").glob("*.jsonl"))) == 2
 
 
 if __name__ == "__main__":
