@@ -95,8 +95,7 @@ def join(site, steps, numbers, member, is_new):
     """Types the steps that let MEMBER join. A host that stays the same member gets no help, because the procedure must leave it its
     URLs and certificates."""
     lacks_address = is_new or not succeeds(member.host, "grep -qE '^COPSE_(ADDRESS|LISTEN_PEER_URLS)=' /etc/default/copse")
-    steps.cast(conditions={"if its address is new": is_new, "if it has lost its settings": lacks_address,
-                           "if it now lacks its name and address": lacks_address})
+    steps.cast(conditions={"if its address is new": is_new, "if its settings lack its name and address": lacks_address})
     for number in numbers:
         for equip in site.equip if lacks_address and number == steps.number_of("member add") else ():
             equip(member)

@@ -1,4 +1,7 @@
 """The procedures of doc/server.md, in the order of the page. They run on a spare host, so they leave the cluster alone."""
+import os
+import unittest.mock
+
 from system.procedures.repair import reinstall
 from system.procedures.site import Member
 from system.procedures.steps import VARIABLES, Steps, procedure, type_on
@@ -45,9 +48,12 @@ def life_of_a_server(site, steps):
     steps.type()
     for name in "open-server", "set-password":
         type_for(site, server, name)
+    sh("mkdir -p kept")
+    with unittest.mock.patch.dict(os.environ):  # your computer stays logged in to the cluster
+        type_for(site, server, "log-in-from-elsewhere", {"root.password .": "root.password kept/", "$PWD": "$PWD/kept"})
     hour, day = sorted(type_for(site, server, "backup-timer")[host].split()[-2:])
     assert hour[:2].isdigit() and day[:3].isalpha(), (hour, day)
-    sh("mkdir -p kept && scp -p {0}:{1}/{2} {0}:root.password kept/".format(host, BACKUPS, day))
+    sh("scp -p %s:%s/%s kept/" % (host, BACKUPS, day))
     on(host, "cp %s/%s %s/kept.jsonl" % (BACKUPS, day, BACKUPS))  # the timer replaces the day's file at the next full hour
 
     run_logged_in(server, "copse set /later 1")

@@ -11,7 +11,7 @@ COPY_SETTINGS, CHECK_SETTINGS, STOP_ETCD, BACK_UP, RESTORE, START, STATUS = 2, 4
 CONDITIONS = BY_VARIABLES, BY_SCRIPT, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES, PLAIN = (
     "if etcd is configured by variables", "if a shell script reads those variables", "if etcd has a `--config-file`", "if etcd uses TLS",
     "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with plain settings")
-NEVER = "if it has a `--wal-dir`", "if it has lost its settings"
+NEVER = "if it has a `--wal-dir`", "if its settings lack its name and address"
 COMPUTER = "your computer"
 # A warning about a setting, except that the variables of the move win over the cluster in a settings file.
 COMPLAINT = re.compile(r"discovery\.|option\.(?!overridden flag=initial-cluster\S* winner=\S+ ignored=/etc/copse/copse.yaml)")
