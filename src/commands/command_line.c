@@ -3,6 +3,7 @@
 #include "base/num.h"
 #include "base/spelling.h"
 #include "base/text_quote.h"
+#include "base/voice.h"
 #include "client/common/print.h"
 #include "commands/commands.h"
 
@@ -157,7 +158,10 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
     if (rc != 0) {
         add_advice(s, o, o->unknown, why);
     } else if (stray != NULL) {
-        buf_printf(why, "%s is no option of this command", stray);
+        if (voice_get() == VOICE_PLAIN)
+            opts_add_unknown(why, stray);
+        else
+            buf_printf(why, "%s is no option of this command", stray);
         add_advice(s, o, stray, why);
     } else {
         take_globals(s, o, c->defs_count);

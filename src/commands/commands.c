@@ -42,7 +42,7 @@ const struct opt_def commands_options[] = {
     {.name = "endpoints",
      .kind = OPT_TEXT,
      .value_name = "urls",
-     .text = "servers to ask, separated by commas (default: 127.0.0.1:2379,127.0.0.1:4001)"},
+     .text = "servers to ask, separated by commas (default 127.0.0.1:2379,127.0.0.1:4001)"},
     {.name = "output",
      .alias = "o",
      .kind = OPT_TEXT,
@@ -137,6 +137,18 @@ const char *commands_heading(const struct ctl_command *c)
     for (size_t i = 0; i < CP_COUNT(features); i++) {
         if (features[i].commands == c)
             return features[i].heading;
+    }
+    return NULL;
+}
+
+const struct option_group *commands_option_group(const struct ctl_command *c,
+                                                 const struct opt_def *def)
+{
+    for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++) {
+        for (struct span rest = span_of(g->names); rest.len > 0;) {
+            if (span_eq(span_cut(&rest, ' '), span_of(def->name)))
+                return g;
+        }
     }
     return NULL;
 }

@@ -17,3 +17,6 @@ const char *commands_heading(const struct ctl_command *c);
 
 /* Returns the global option that a word such as -o or --output=json names, or NULL. */
 const struct opt_def *commands_option_named_by(const char *word);
+/* Returns the group under which the help of C shows DEF, or NULL if it has none. */
+const struct option_group *commands_option_group(const struct ctl_command *c,
+                                                 const struct opt_def *def);

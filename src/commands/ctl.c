@@ -2,12 +2,14 @@
 #include "commands/ctl.h"
 #include "base/proto/compat.h"
 #include "base/spelling.h"
+#include "base/voice.h"
 #include "client/common/fence.h"
 #include "client/common/print.h"
 #include "client/program/program.h"
 #include "commands/command_line.h"
 #include "commands/commands.h"
 #include "commands/denial.h"
+#include "commands/etcdctl_layout.h"
 #include "commands/help.h"
 
 #include <stdio.h>
@@ -110,27 +112,43 @@ static int no_topic(const struct session *s, const struct ctl_command *group, co
 {
     const char *other = meant(group, topic);
 
-    if (strcmp(s->program, "copse") == 0)
-        fprintf(stderr, "unknown command '%s'; `copse %s%shelp` lists the commands", topic,
-                group != NULL ? group->name : "", group != NULL ? " " : "");
-    else
-        fprintf(stderr, "No help topic for '%s'", topic);
+    fprintf(stderr, VOICE("Error:  unknown command '%s'", "No help topic for '%s'"), topic);
     fprintf(stderr, other != NULL ? "; did you mean %s?\n" : "\n", other);
+    if (voice_get() == VOICE_PLAIN)
+        fprintf(stderr, "`%s help%s%s` lists the commands.\n", s->program, group != NULL ? " " : "",
+                group != NULL ? group->name : "");
     return EXIT_UNKNOWN;
 }
 
-/* etcdctl prints `Incorrect Usage: WHY` and the whole HELP; SEPARATOR is ": " or ". ". */
-static int wrong_usage(const struct session *s, struct buf *why, const char *separator,
-                       struct buf *help)
+/* Prints what --help shows for C, which may be a group, or NULL for the program. */
+static int show_help(const struct session *s, const struct ctl_command *group,
+                     const struct ctl_command *c)
 {
-    if (session_is_etcdctl(s)) {
-        printf("Incorrect Usage%s%s\n\n", separator, buf_cstr(why));
-        print_out(help);
+    struct buf help = {0};
+
+    if (voice_get() == VOICE_PLAIN && c == NULL)
+        help_short(&help);
+    else if (voice_get() == VOICE_PLAIN)
+        help_command(&help, s->program, group, c);
+    else if (c == NULL)
+        etcdctl_layout_program(&help);
+    else if (c->subs != NULL)
+        etcdctl_layout_group(&help, c, false);
+    else
+        etcdctl_layout_command(&help, group, c);
+    return show(&help);
+}
+
+/* GROUP and C are as for show_help. */
+static int wrong_usage(const struct session *s, struct buf *why, const struct ctl_command *group,
+                       const struct ctl_command *c)
+{
+    if (voice_get() == VOICE_ETCD) {
+        printf("Incorrect Usage%c %s\n\n", c == NULL || c->subs != NULL ? '.' : ':', buf_cstr(why));
+        show_help(s, group, c);
+        return session_refuse(buf_cstr(why));
     }
-    buf_fini(help);
-    fprintf(stderr, "%s\n", buf_cstr(why));
-    if (session_is_etcdctl(s))
-        return EXIT_ARGUMENTS;
+    session_fail_text(buf_cstr(why), EXIT_ARGUMENTS);
     if (s->group[0] == '\0' && s->command[0] == '\0')
         fprintf(stderr, "`%s help options` lists the options.\n", s->program);
     else
@@ -142,17 +160,17 @@ static int run_command(struct session *s, const struct ctl_command *group,
                        const struct ctl_command *c, char **words, size_t count)
 {
     struct opts o;
-    struct buf why = {0}, help = {0};
+    struct buf why = {0}, usage = {0};
     int status, refused = c->is_offline ? EXIT_OFFLINE_ARGUMENTS : EXIT_ARGUMENTS;
 
+    help_usage(&usage, s->program, group, c);
     s->command = c->name;
+    s->usage = buf_cstr(&usage);
     if (!command_line_read(s, c, words, count, &o, &why)) {
-        help_command(&help, s->program, group, c);
-        wrong_usage(s, &why, ": ", &help);
+        wrong_usage(s, &why, group, c);
         status = refused;
     } else if (o.help) {
-        help_command(&help, s->program, group, c);
-        status = show(&help);
+        status = show_help(s, group, c);
     } else if (!command_line_check(s, c, &o)) {
         status = refused;
     } else if (c->is_no_transaction && fence_is_set()) {
@@ -170,19 +188,11 @@ static int run_command(struct session *s, const struct ctl_command *group,
         if (status != EXIT_FINE && status <= EXIT_SERVER && s->client.advice != NULL)
             fprintf(stderr, "%s\n", s->client.advice);
     }
+    s->usage = NULL;
+    buf_fini(&usage);
     buf_fini(&why);
     opts_fini(&o);
     return status;
-}
-
-/* GROUP is NULL for the program itself. */
-static void add_overview(const struct session *s, const struct ctl_command *group, bool as_program,
-                         struct buf *help)
-{
-    if (group != NULL)
-        help_group(help, s->program, group, as_program);
-    else
-        help_program(help, s->program);
 }
 
 /* `help WORDS`. WORDS ends with NULL. */
@@ -190,20 +200,25 @@ static int run_help(const struct session *s, const struct ctl_command *group, co
 {
     const char *topic = words[0];
     const struct ctl_command *c = topic != NULL ? commands_find(group, topic) : NULL;
+    bool is_plain = voice_get() == VOICE_PLAIN;
     struct buf help = {0};
 
-    if (topic == NULL)
-        add_overview(s, group, session_is_etcdctl(s), &help);
-    else if (group == NULL && strcmp(topic, "options") == 0 && !session_is_etcdctl(s))
+    if (topic == NULL && group == NULL && is_plain)
+        help_program(&help);
+    else if (topic == NULL && group != NULL && !is_plain)
+        etcdctl_layout_group(&help, group, true);
+    else if (topic == NULL)
+        return show_help(s, NULL, group);
+    else if (group == NULL && strcmp(topic, "options") == 0 && is_plain)
         help_options(&help);
     else if (c == NULL)
         return no_topic(s, group, topic);
-    else if (c->subs != NULL && !session_is_etcdctl(s))
+    else if (c->subs == NULL)
+        return show_help(s, group, c);
+    else if (is_plain)
         return run_help(s, c, words + 1);
-    else if (c->subs != NULL)
-        help_group_short(&help, s->program, c);
     else
-        help_command(&help, s->program, group, c);
+        etcdctl_layout_group_short(&help, c);
     return show(&help);
 }
 
@@ -214,12 +229,8 @@ static int run_group(struct session *s, const struct ctl_command *group, char **
 static int dispatch(struct session *s, const struct ctl_command *group, const struct opts *o,
                     char **end)
 {
-    struct buf help = {0};
-
-    if (o->help || o->args_count == 0) {
-        add_overview(s, group, false, &help);
-        return show(&help);
-    }
+    if (o->help || o->args_count == 0)
+        return show_help(s, NULL, group);
     if (is_help(o->args[0]))
         return run_help(s, group, o->args + 1);
 
@@ -236,13 +247,12 @@ static int dispatch(struct session *s, const struct ctl_command *group, const st
 static int run_group(struct session *s, const struct ctl_command *group, char **words, size_t count)
 {
     struct opts o;
-    struct buf why = {0}, help = {0};
+    struct buf why = {0};
     int status;
 
     s->group = group->name;
     if (!command_line_read_leading(s, words, count, &o, &why)) {
-        help_group(&help, s->program, group, false);
-        status = wrong_usage(s, &why, ". ", &help);
+        status = wrong_usage(s, &why, NULL, group);
     } else {
         status = dispatch(s, group, &o, words + count);
     }
@@ -267,14 +277,13 @@ int ctl_main(int argc, char **argv)
                         .group = "",
                         .command = "",
                         .global = &global};
-    struct buf why = {0}, help = {0};
+    struct buf why = {0};
     size_t count = argc > 1 ? (size_t)argc - 1 : 0;
     int status;
 
     program_heed_signals();
     if (!command_line_read_leading(&s, argv + 1, count, &global, &why)) {
-        help_program(&help, s.program);
-        status = wrong_usage(&s, &why, ". ", &help);
+        status = wrong_usage(&s, &why, NULL, NULL);
     } else if (global.version) {
         /* Scripts read the number behind these very words, whatever the program is called. */
         printf("etcdctl version: " COMPAT_SERVER "\nAPI version: 2\n");

@@ -1,6 +1,7 @@
 #include "commands/denial.h"
 
 #include "base/proto/url.h"
+#include "base/voice.h"
 #include "client/common/preview.h"
 #include "client/program/shell.h"
 
@@ -75,7 +76,7 @@ void denial_explain(const struct session *s)
     struct span lacks = buf_as_span(&s->client.lacks);
     struct buf text = {0};
 
-    if (isatty(STDERR_FILENO) == 0 && (lacks.len == 0 || session_is_etcdctl(s)))
+    if (voice_get() == VOICE_ETCD && isatty(STDERR_FILENO) == 0)
         return;
     if (lacks.len > 0) {
         add_lack(&text, s, lacks);

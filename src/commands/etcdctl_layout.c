@@ -1,5 +1,4 @@
-/* help: see help.h. */
-#include "commands/help.h"
+#include "commands/etcdctl_layout.h"
 
 #include "base/num.h"
 #include "commands/etcdctl_help.h"
@@ -49,18 +48,6 @@ static void add_options(struct buf *out, const struct opt_def *defs, size_t coun
     }
 }
 
-/* Returns NULL for an option without a group. */
-static const struct option_group *group_of(const struct ctl_command *c, const struct opt_def *def)
-{
-    for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++) {
-        for (struct span rest = span_of(g->names); rest.len > 0;) {
-            if (span_eq(span_cut(&rest, ' '), span_of(def->name)))
-                return g;
-        }
-    }
-    return NULL;
-}
-
 static void add_option_group(struct buf *out, const struct ctl_command *c,
                              const struct option_group *group)
 {
@@ -68,7 +55,7 @@ static void add_option_group(struct buf *out, const struct ctl_command *c,
     size_t count = 0;
 
     for (size_t i = 0; i < c->defs_count; i++) {
-        if (group_of(c, &c->defs[i]) == group)
+        if (commands_option_group(c, &c->defs[i]) == group)
             defs[count++] = c->defs[i];
     }
     if (count > 0)
@@ -76,20 +63,14 @@ static void add_option_group(struct buf *out, const struct ctl_command *c,
     add_options(out, defs, count);
 }
 
-static bool is_etcdctl(const char *program)
-{
-    return strcmp(program, "etcdctl") == 0;
-}
-
-static const char *summary(const char *program, const struct ctl_command *group,
-                           const struct ctl_command *c)
+static const char *summary(const struct ctl_command *group, const struct ctl_command *c)
 {
     struct opt_def defs[OPTS_MAX];
 
-    return is_etcdctl(program) ? etcdctl_help_command(group, c, defs).text : c->text;
+    return etcdctl_help_command(group, c, defs).text;
 }
 
-static void add_commands(struct buf *out, const char *program, const struct ctl_command *group)
+static void add_commands(struct buf *out, const struct ctl_command *group)
 {
     const struct ctl_command *c;
     size_t width = 0;
@@ -98,13 +79,13 @@ static void add_commands(struct buf *out, const char *program, const struct ctl_
         width = num_max(width, strlen(c->name));
     buf_lit(out, "\nCOMMANDS:\n");
     for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++)
-        buf_printf(out, "   %-*s  %s\n", (int)width, c->name, summary(program, group, c));
+        buf_printf(out, "   %-*s  %s\n", (int)width, c->name, summary(group, c));
     if (group == NULL)
         buf_printf(out, "   %-*s  Shows a list of commands or help for one command\n", (int)width,
                    "help, h");
 }
 
-static void add_etcdctl_overview(struct buf *out)
+void etcdctl_layout_program(struct buf *out)
 {
     struct opt_def defs[OPTS_MAX];
     size_t count = etcdctl_help_globals(defs);
@@ -112,82 +93,34 @@ static void add_etcdctl_overview(struct buf *out)
     buf_lit(out, "NAME:\n   etcdctl - A simple command line client for etcd.\n\n"
                  "USAGE:\n   etcdctl [global options] command [command options] [arguments...]\n\n"
                  "VERSION:\n   " PACKAGE_VERSION "\n");
-    add_commands(out, "etcdctl", NULL);
+    add_commands(out, NULL);
     buf_lit(out, "\nGLOBAL OPTIONS:\n");
     defs[count++] = help_option;
     defs[count++] = version_option;
     add_options(out, defs, count);
 }
 
-static void add_copse_overview(struct buf *out)
-{
-    const struct ctl_command *c;
-
-    buf_lit(
-        out,
-        "copse - a server and client of the etcd v2 API\n\n"
-        "usage:\n"
-        "  copse [serve] [flags]              start a member; copse help serve lists the flags\n"
-        "  copse [options] COMMAND [...]      talk to a member\n"
-        "  copse COMMAND [...] DIR            work on a data directory, without a server\n"
-        "  copse help COMMAND                 show a command's options, with examples\n"
-        "  copse help options                 show the options for connecting, such as --endpoints\n"
-        "  copse version\n");
-    for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
-        if (commands_heading(c) != NULL)
-            buf_printf(out, "\ncommands that %s:\n", commands_heading(c));
-        buf_printf(out, "  %-14s  %s\n", c->name, c->text);
-    }
-}
-
-void help_options(struct buf *out)
-{
-    struct opt_def defs[OPTS_MAX];
-    size_t count = 0;
-
-    buf_lit(out, "options to talk to a member, after or before the command:\n");
-    for (size_t i = 0; i < commands_options_count; i++) {
-        if (i == commands_options_count - COMMANDS_DEPRECATED_OPTIONS) {
-            defs[count++] = help_option;
-            defs[count++] = version_option;
-        }
-        defs[count++] = commands_options[i];
-    }
-    add_options(out, defs, count);
-}
-
-void help_program(struct buf *out, const char *program)
-{
-    if (is_etcdctl(program))
-        add_etcdctl_overview(out);
-    else
-        add_copse_overview(out);
-}
-
-static void add_title(struct buf *out, const char *program, const struct ctl_command *group,
-                      const struct ctl_command *c)
+static void add_title(struct buf *out, const struct ctl_command *group, const struct ctl_command *c)
 {
     const char *first = group != NULL ? group->name : "", *gap = group != NULL ? " " : "";
 
-    buf_printf(out, "NAME:\n   %s %s%s%s - %s\n\n", program, first, gap, c->name,
-               summary(program, group, c));
-    buf_printf(out, "USAGE:\n   %s %s%s%s", program, first, gap, c->name);
+    buf_printf(out, "NAME:\n   etcdctl %s%s%s - %s\n\n", first, gap, c->name, summary(group, c));
+    buf_printf(out, "USAGE:\n   etcdctl %s%s%s", first, gap, c->name);
 }
 
-void help_command(struct buf *out, const char *program, const struct ctl_command *group,
-                  const struct ctl_command *c)
+void etcdctl_layout_command(struct buf *out, const struct ctl_command *group,
+                            const struct ctl_command *c)
 {
     struct opt_def defs[OPTS_MAX];
-    const struct ctl_command worded =
-        is_etcdctl(program) ? etcdctl_help_command(group, c, defs) : *c;
+    const struct ctl_command worded = etcdctl_help_command(group, c, defs);
 
     c = &worded;
-    add_title(out, program, group, c);
+    add_title(out, group, c);
     buf_printf(out, "%s %s\n", c->defs_count > 0 ? " [command options]" : "", c->arguments);
     if (c->examples[0] != NULL)
         buf_printf(out, "\nEXAMPLE%s:\n", c->examples[1] != NULL ? "S" : "");
     for (size_t i = 0; i < CP_COUNT(c->examples) && c->examples[i] != NULL; i++)
-        buf_printf(out, "   %s %s\n", program, c->examples[i]);
+        buf_printf(out, "   etcdctl %s\n", c->examples[i]);
     if (c->description != NULL)
         buf_printf(out, "\nDESCRIPTION:\n   %s\n", c->description);
     if (c->defs_count == 0)
@@ -198,24 +131,23 @@ void help_command(struct buf *out, const char *program, const struct ctl_command
     buf_lit(out, "   \n");
 }
 
-void help_group(struct buf *out, const char *program, const struct ctl_command *group,
-                bool as_program)
+void etcdctl_layout_group(struct buf *out, const struct ctl_command *group, bool as_program)
 {
-    add_title(out, program, NULL, group);
+    add_title(out, NULL, group);
     if (as_program)
         buf_lit(out, " [global options] command [command options] [arguments...]\n\nVERSION:\n  "
                      " " PACKAGE_VERSION "\n");
     else
         buf_lit(out, " command [command options] [arguments...]\n");
-    add_commands(out, program, group);
+    add_commands(out, group);
     buf_printf(out, as_program ? "\nGLOBAL OPTIONS:\n" : "\nOPTIONS:\n");
     add_options(out, &help_option, 1);
     if (!as_program)
         buf_lit(out, "   \n");
 }
 
-void help_group_short(struct buf *out, const char *program, const struct ctl_command *group)
+void etcdctl_layout_group_short(struct buf *out, const struct ctl_command *group)
 {
-    add_title(out, program, NULL, group);
+    add_title(out, NULL, group);
     buf_printf(out, " %s\n", group->arguments);
 }

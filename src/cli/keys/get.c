@@ -143,7 +143,7 @@ static enum exit_status read_key_waiting(struct session *s, const struct opts *o
                                          struct event_reply *out)
 {
     if (o->args_count == 0)
-        return session_fail_text("key required", EXIT_ARGUMENTS);
+        return session_refuse_count(s, "Error:  key required");
     if (opts_get(o, "at")->set)
         return session_refuse("--at and --wait exclude each other");
 

@@ -4,6 +4,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
+#include "base/voice.h"
 #include "cli/keys/commands.h"
 #include "cli/keys/key_transaction.h"
 #include "client/common/advice.h"
@@ -45,7 +46,10 @@ static enum exit_status read_value(const struct session *s, const struct opts *o
     if (value->len > 0 ||
         (fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) && input.st_size == 0))
         return EXIT_FINE;
-    return session_fail_text("value required", EXIT_ARGUMENTS);
+    return session_fail_text(
+        VOICE("value required: none follows the key, and standard input is empty",
+              "value required"),
+        EXIT_ARGUMENTS);
 }
 
 /* quirk: nothing and 0 mean "do not compare"; a negative index goes out as 2^64 less (swap). */

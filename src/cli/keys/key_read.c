@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
+#include "base/voice.h"
 #include "client/common/advice.h"
 #include "client/common/key_request.h"
 #include "client/common/when.h"
@@ -122,6 +123,14 @@ enum exit_status key_read(struct session *s, const struct opts *o, const char *k
 
     struct fail f = {0};
     int rc = reader(s, o, key, buf_as_span(&at), out, &f);
+
+    if (opts_get(o, "min-index")->set && fail_has(&f, FAIL_NO_LEADER) && s->client.advice == NULL &&
+        voice_get() == VOICE_PLAIN) {
+        buf_clear(&f.detail);
+        buf_lit(&f.detail,
+                "The index of --min-index may not exist yet, or the member lags behind.");
+    }
+
     enum exit_status status = rc == 0 ? EXIT_FINE : advice_fail(s, &f);
 
     buf_fini(&at);

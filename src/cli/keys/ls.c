@@ -52,8 +52,7 @@ static int take_names(struct session *s, const struct opts *o, struct http_reply
         if (key_read_renew_time(s)) {
             rc = http_read_line(reply, s->client.deadline_ns, &piece, f);
         } else {
-            buf_lit(&f->text, "context deadline exceeded");
-            rc = ERR_NET;
+            rc = fail_cut_short(f, FAIL_OUT_OF_TIME);
         }
         if (rc == 0)
             listed_names_take(&names, piece, &text);

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/proto/backup_right.h"
 #include "base/proto/url.h"
+#include "base/voice.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -220,7 +221,8 @@ static enum exit_status check_path(const char *path)
     struct buf clean = {0};
 
     if (path[0] == '\0')
-        return session_refuse("No path specified; please use `--path`");
+        return session_refuse(VOICE("Error:  give the keys with --path, such as --path '/app/*'",
+                                    "No path specified; please use `--path`"));
 
     bool same = url_clean_path(&clean, span_of(path));
 

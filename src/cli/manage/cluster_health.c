@@ -1,5 +1,6 @@
 /* cluster_health: each member asked for its health. */
 #include "base/clock.h"
+#include "base/voice.h"
 #include "cli/manage/commands.h"
 #include "client/common/members.h"
 #include "client/common/reply.h"
@@ -56,8 +57,8 @@ static bool check_member(struct session *s, const json_t *m)
         printf("member %s is unreachable: no available published client urls\n", id);
         return false;
     }
-    json_array_foreach(urls, i, one)
-        only_https |= s->client.wants_https && endpoints_is_https(json_text(one));
+    json_array_foreach(urls, i, one) only_https |=
+        s->client.wants_https && endpoints_is_https(json_text(one));
     json_array_foreach(urls, i, one)
     {
         const char *url = json_text(one);
@@ -110,6 +111,7 @@ enum exit_status health_run(struct session *s, const struct opts *o)
         printf("cluster may be unhealthy: failed to list members\n");
         status = session_fail(&f, EXIT_SERVER);
     } else {
+        voice_set(VOICE_ETCD); /* the rest goes to standard output, which monitors read */
         for (;;) {
             status = check_all(s, members);
             if (!forever || fflush(stdout) != 0)

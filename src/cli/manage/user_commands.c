@@ -1,6 +1,7 @@
 /* user add, passwd, grant and revoke. */
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/voice.h"
 #include "cli/manage/account_commands.h"
 #include "cli/manage/own_role.h"
 #include "client/common/password.h"
@@ -248,7 +249,8 @@ enum exit_status user_roles_run(struct session *s, const struct opts *o)
     struct fail f = {0};
 
     if (names->items_count == 0 && !has_rights)
-        return session_refuse("No roles specified; please use `--roles`");
+        return session_refuse(VOICE("Error:  give the roles with --roles",
+                                    "No roles specified; please use `--roles`"));
     if (names->items_count > 0 && has_rights)
         return session_refuse(
             "--roles cannot be used with --read, --write or --backup. Run two commands");

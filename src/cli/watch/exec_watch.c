@@ -3,9 +3,9 @@
 #include "base/text_quote.h"
 #include "cli/watch/commands.h"
 #include "cli/watch/directory_check.h"
-#include "client/program/program.h"
 #include "cli/watch/index_file.h"
 #include "cli/watch/watch.h"
+#include "client/program/program.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -228,7 +228,7 @@ enum exit_status exec_watch_run(struct session *s, const struct opts *o)
     if (status != EXIT_FINE)
         return status;
     if (o->args_count < 2)
-        return session_fail_text("key and command to exec required", EXIT_ARGUMENTS);
+        return session_refuse_count(s, "Error:  key and command to exec required");
 
     uint64_t index = 0; /* of the run before this one. Without any, the state comes first */
 

@@ -1,11 +1,12 @@
 /* client: see client.h. */
-#include "base/text_quote.h"
 #include "client/common/client.h"
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/url.h"
+#include "base/text_quote.h"
+#include "base/voice.h"
 #include "client/common/password.h"
 #include "client/common/refusal.h"
 
@@ -144,9 +145,12 @@ static int refuse_scheme(const char *url, struct fail *f)
     struct span scheme = span_make(url, end != NULL ? (size_t)(end - url) : 0);
 
     if (!span_eq_nocase(scheme, "http") && !span_eq_nocase(scheme, "https"))
-        buf_printf(&f->text, "unsupported protocol scheme \"%.*s\"", (int)scheme.len, url);
+        buf_printf(&f->text,
+                   VOICE("a URL must begin with http or https, not \"%.*s\"",
+                         "unsupported protocol scheme \"%.*s\""),
+                   (int)scheme.len, url);
     else if (strncmp(url + scheme.len, "://", 3) != 0 || strcspn(url + scheme.len + 3, "/") == 0)
-        buf_lit(&f->text, "http: no Host in request URL");
+        buf_printf(&f->text, VOICE("the URL has no host", "http: no Host in request URL"));
     else
         return 0;
     return ERR_NET;
@@ -185,7 +189,7 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
     add_url(&url, to, r);
     for (int hops = 0;; hops++) {
         if (hops > REDIRECTS_MAX) {
-            buf_lit(&f->text, "client: too many redirects");
+            buf_lit(fail_prefixed(f), "too many redirects");
             rc = ERR_NET;
             break;
         }
@@ -193,14 +197,14 @@ static int follow(struct client *c, const struct endpoint *to, const struct clie
         if (rc != 0 || out->status / 100 != 3)
             break;
         if (out->location.len == 0) {
-            buf_lit(&f->text, "location header not set");
+            buf_printf(&f->text, VOICE("a redirect names no location", "location header not set"));
             rc = ERR_NET;
             break;
         }
         buf_clear(&url);
         buf_span(&url, buf_as_span(&out->location));
         if (c->wants_https && endpoints_is_https(to->root) && !endpoints_is_https(buf_cstr(&url))) {
-            buf_printf(&f->text, "client: %s redirects to a URL that is not https", to->text);
+            buf_printf(fail_prefixed(f), "%s redirects to a URL that is not https", to->text);
             f->cause = is_change(r) ? FAIL_REFUSED : FAIL_OTHER;
             rc = ERR_NET;
             break;
@@ -233,23 +237,18 @@ static void add_failure(const struct client *c, const struct endpoint *to, struc
 {
     const char *cause = buf_cstr(&one->text), *slashes = strstr(to->root, "//");
 
-    buf_printf(&all->text, "; error #%zu: %s", number, cause);
     fail_merge(all, one);
-    if (c->is_etcdctl) { /* quirk: each cause is printed twice */
-        buf_char(&all->text, '\n');
+    if (voice_get() == VOICE_ETCD) { /* quirk: each cause is printed twice */
+        buf_printf(&all->text, "; error #%zu: %s\n", number, cause);
         buf_printf(&all->detail, "error #%zu: %s\n", number, cause);
         return;
     }
+    buf_printf(&all->text, "%c %s", number == 0 ? ':' : ';', cause);
     if (slashes != NULL && strstr(cause, slashes + 2) == NULL)
         buf_printf(&all->text, " (%s)", to->text);
     buf_clear(&all->detail);
-    if (c->advice != NULL)
-        return;
-    buf_printf(&all->detail, "%s",
-               fail_is_unanswered(all)
-                   ? "Is the server running? Start one with `copse serve`, or name yours with "
-                     "--endpoints or COPSE_ENDPOINTS."
-                   : "Check --endpoints or COPSE_ENDPOINTS, and see what `copse status` says.");
+    if (c->advice == NULL)
+        buf_printf(&all->detail, "%s", client_advice_for_outage(all));
 }
 
 void client_turn(struct client *c)
@@ -272,7 +271,7 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
         rc = follow(c, to, r, out, f);
     if (fail_remedy(f) == REMEDY_MEMBER && client_check_cluster(c, to->text, out, f) != 0)
         return ERR_NET;
-    return rc != 0 ? rc : refusal_of_member(to->text, out, c->is_etcdctl, f);
+    return rc != 0 ? rc : refusal_of_member(to->text, out, f);
 }
 
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,
@@ -287,11 +286,13 @@ static int take_response(struct client *c, const struct http_reply *reply, struc
     c->last_status = reply->status;
     c->condition = reply->condition;
     c->seeks_live = false;
+    if (reply->at.len > 0) /* the index has come meanwhile */
+        c->future.wanted = 0;
     buf_clear(&c->lacks);
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
     show_warning(&reply->warning);
     client_name_refused_user(c, reply, f);
-    return refusal_of_request(reply, c->is_etcdctl, f);
+    return refusal_of_request(reply, f);
 }
 
 /* Whether a new connection to the same endpoint is worth trying. A short command has made its
@@ -309,7 +310,8 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
     struct fail all = {.cause = FAIL_UNREACHABLE};
     size_t count = c->endpoints.count, turns = count, failures = 0;
 
-    buf_lit(&all.text, "client: etcd cluster is unavailable or misconfigured");
+    buf_printf(&all.text, VOICE("the cluster is unavailable",
+                                "client: etcd cluster is unavailable or misconfigured"));
     c->last_status = 0;
     c->advice = NULL;
     for (size_t i = 0; i < turns; i++) {
@@ -383,13 +385,13 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
                           !(is_change(r) && fail_may_have_changed(f));
 
         if (pause_ms == 0 || !can_repeat || pauses == REFUSAL_PAUSES_MAX ||
-            clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= client_deadline_ns(c))
+            clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= client_deadline_ns(c)) {
+            client_explain_future(c, f);
             return rc;
+        }
         if (!http_pause(c->http, (int)pause_ms)) {
             fail_clear(f);
-            buf_lit(&f->text, "context canceled");
-            f->cause = FAIL_WOKEN;
-            return ERR_NET;
+            return fail_cut_short(f, FAIL_WOKEN);
         }
     }
 }

@@ -13,27 +13,30 @@
 struct client {
     struct endpoints endpoints;
     struct endpoints given; /* that stay as the last resort; see session_find_members */
-    size_t pinned; /* the endpoint that answered last */
+    size_t pinned;          /* the endpoint that answered last */
     struct http *http;
     struct followed_cluster cluster; /* the first one that has answered */
     bool has_warned_of_cluster;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
     enum http_condition condition; /* as the last response says */
-    bool wants_https;  /* all given endpoints are https */
-    bool spreads;      /* it watches or holds a lease, so client_sync chooses a member by chance */
-    bool seeks_live;   /* client_find_live has yet to choose an endpoint */
+    bool wants_https;              /* all given endpoints are https */
+    bool spreads;    /* it watches or holds a lease, so client_sync chooses a member by chance */
+    bool seeks_live; /* client_find_live has yet to choose an endpoint */
     bool debug;
     int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
     bool is_patient;           /* responses may take long: no time limit while the server lives */
     bool is_lasting;           /* see session_open_lasting */
-    bool is_etcdctl;           /* failures are worded exactly as etcdctl words them */
+    bool lacks_api;            /* the endpoint has lacked a route that every v2 server has */
     char *user, *password;     /* or NULL */
     const char *password_file; /* where the password is from; or NULL */
     struct buf lacks;          /* the right that the last request lacked, if the server has said */
     const char *advice;        /* about the failure of the last request; or NULL */
+    struct client_future {
+        uint64_t wanted, latest;
+    } future; /* an index that the command waits for, and the cluster's; see when_check_index */
     bool has_deadline;
     uint64_t deadline_ns;
-    uint64_t limit_ns; /* no request goes on after it, whatever the clock says; 0: no limit */
+    uint64_t limit_ns;  /* no request goes on after it, whatever the clock says; 0: no limit */
     uint64_t synced_ns; /* the time of the last client_sync */
 };
 
@@ -49,8 +52,8 @@ struct client_request {
     bool wait;  /* the answer may take for ever: no time limit while the server lives. Cut after its
                    head was there, it fails at FAIL_BEGUN: the caller knows from where to go on */
     bool lines; /* see http_call */
-    bool prompt; /* its head must come in time, even if it waits */
-    bool renews; /* a lease, which must not wait for client_find_live */
+    bool prompt;     /* its head must come in time, even if it waits */
+    bool renews;     /* a lease, which must not wait for client_find_live */
     bool is_dry_run; /* it changes nothing, so it is repeated like a GET */
     const char *header;
 };
@@ -84,6 +87,12 @@ void client_find_live(struct client *c);
  * printed when the command has failed. client_do does this itself. */
 void client_note_advice(struct client *c, const struct client_request *r,
                         const struct http_reply *reply, const struct fail *f);
+
+/* Returns the advice for a request that has failed at all endpoints, if `advice` is not set. */
+const char *client_advice_for_outage(const struct fail *f);
+/* Rewords F if the request has only waited in vain for the index of `future`. client_do does this
+ * itself. */
+void client_explain_future(struct client *c, struct fail *f);
 
 /* If the response refuses the password, names the user in `f->lack`. client_do does this itself. */
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,

@@ -1,7 +1,11 @@
-/* Names the cause of failures for which etcdctl's words mislead: see client.h. */
+/* Tells the user what to do about a failed request: see client.h. */
+#include "base/voice.h"
 #include "client/common/client.h"
 
+#include "client/common/reply.h"
 #include "client/httpc/http_cause.h"
+
+#include <inttypes.h>
 
 static const char *const advice[FAIL_CAUSES] = {
     [FAIL_TLS_UNKNOWN_CA] =
@@ -18,6 +22,10 @@ static const char *const advice[FAIL_CAUSES] = {
                      "raise its --max-connections.",
 };
 
+static const char for_sick[] =
+    "The member has no leader, or cannot store writes. A majority of the "
+    "members must be up; `copse status` shows what is wrong.";
+
 static const char *advice_for(const struct client *c, const struct client_request *r,
                               const struct http_reply *reply, const struct fail *f)
 {
@@ -27,11 +35,15 @@ static const char *advice_for(const struct client *c, const struct client_reques
 
     if (of_response != NULL)
         return of_response;
+    if (c->lacks_api)
+        return "Give the client port in --endpoints or COPSE_ENDPOINTS. By default it is 2379, and "
+               "the peer port is 2380. If the server is etcd, start it with --enable-v2.";
+    if (reply->status >= 500 && (c->condition == HTTP_SICK || reply->condition == HTTP_SICK))
+        return for_sick;
     if (!is_late || f->stage == FAIL_UNSENT || r->wait || reply->status != 0)
         return advice[f->cause];
     if (c->condition == HTTP_SICK)
-        return "The member has no leader, or cannot store writes. A majority of the members must "
-               "be up; `copse status` shows what is wrong.";
+        return for_sick;
     return "The server accepted the connection, but did not respond in time. It may have no "
            "leader, or be too busy; see what `copse status` says.";
 }
@@ -39,6 +51,36 @@ static const char *advice_for(const struct client *c, const struct client_reques
 void client_note_advice(struct client *c, const struct client_request *r,
                         const struct http_reply *reply, const struct fail *f)
 {
-    if (c->advice == NULL && !c->is_etcdctl)
+    bool is_usual = span_eq(r->path, SPAN("/v2/members")) || span_starts(r->path, SPAN("/v2/keys"));
+
+    c->lacks_api = reply_lacks_route(reply) && (is_usual || c->lacks_api);
+    if (c->advice == NULL && voice_get() == VOICE_PLAIN)
         c->advice = advice_for(c, r, reply, f);
+}
+
+const char *client_advice_for_outage(const struct fail *f)
+{
+    if (fail_is_unanswered(f))
+        return "Is the server running? Start one with `copse serve`, or name yours with "
+               "--endpoints or COPSE_ENDPOINTS.";
+    if (fail_has(f, FAIL_BUSY) || fail_has(f, FAIL_BUSY_MEMORY))
+        return "The server has too much to do. Retry later, and see what `copse status` says.";
+    if (fail_has(f, FAIL_NO_LEADER) || fail_has(f, FAIL_UNAVAILABLE))
+        return "A server has responded, but may have no leader; see what `copse status` says.";
+    return "Check --endpoints or COPSE_ENDPOINTS, and see what `copse status` says.";
+}
+
+void client_explain_future(struct client *c, struct fail *f)
+{
+    /* A member that gives up waiting reports an internal error, as it does without a leader. */
+    bool has_waited = fail_has(f, FAIL_SILENT) || fail_has(f, FAIL_STALE) ||
+                      fail_has(f, FAIL_OUT_OF_TIME) || fail_has(f, FAIL_NO_LEADER);
+
+    if (c->future.wanted == 0 || !has_waited || voice_get() != VOICE_PLAIN)
+        return;
+    c->advice = NULL;
+    buf_clear(&f->detail);
+    buf_clear(&f->text);
+    buf_printf(&f->text, "index %" PRIu64 " does not exist yet; the latest is %" PRIu64,
+               c->future.wanted, c->future.latest);
 }

@@ -28,7 +28,7 @@ int client_check_cluster(struct client *c, const char *endpoint, struct http_rep
     if (followed_cluster_accepts(&c->cluster, id, clock_mono_ms()))
         return 0;
     fail_clear(f);
-    buf_printf(&f->text, "client: %s belongs to the cluster %" PRIx64 ", not to %" PRIx64, endpoint,
+    buf_printf(fail_prefixed(f), "%s belongs to the cluster %" PRIx64 ", not to %" PRIx64, endpoint,
                id, c->cluster.id);
     f->cause = FAIL_UNREACHABLE;
     if (!refusal_is_own_503(reply)) { /* etcd and copse 1.2.0 do not refuse the request */

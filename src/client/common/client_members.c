@@ -2,6 +2,7 @@
 #include "client/common/client.h"
 
 #include "base/clock.h"
+#include "base/voice.h"
 #include "client/common/members.h"
 #include "client/common/reply.h"
 
@@ -48,7 +49,7 @@ static void warn_of_http(const struct client *c, const struct endpoint *chosen)
 {
     static atomic_flag has_warned = ATOMIC_FLAG_INIT;
 
-    if (c->wants_https && !endpoints_is_https(chosen->root) && !c->is_etcdctl &&
+    if (c->wants_https && !endpoints_is_https(chosen->root) && voice_get() == VOICE_PLAIN &&
         !atomic_flag_test_and_set(&has_warned))
         fprintf(stderr,
                 "Warning: the members advertise no https URL, so %s is used without TLS. Correct "
@@ -104,7 +105,7 @@ int client_sync(struct client *c, struct fail *f)
         rc = list_client_urls(c, &found, &n_members, f);
     }
     if (rc == 0 && found.count == 0) {
-        buf_lit(&f->text, "client: no endpoints available");
+        buf_lit(fail_prefixed(f), "no endpoints available");
         f->cause = FAIL_NO_ENDPOINTS;
         rc = ERR_NET;
     }

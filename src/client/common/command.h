@@ -45,6 +45,7 @@ struct ctl_command {
     const struct option_group *option_groups;
     /* Asks no server, so it refuses global options. Wrong words end with EXIT_OFFLINE_ARGUMENTS. */
     bool is_offline;
+    bool needs_no_server; /* although it is not `is_offline`, so its help names no global options */
 };
 
 #define DEFS(array) .defs = (array), .defs_count = CP_COUNT(array)

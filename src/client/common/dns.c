@@ -2,12 +2,13 @@
 #include "base/dns.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/voice.h"
 #include "client/common/dns.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* One of the two look-ups: when it fails, Go's words are appended to WHY. */
+/* One of the two look-ups: when it fails, the reason is appended to WHY. */
 static int look_up(const char *record, const char *scheme, const char *domain, bool keep,
                    struct endpoints *out, struct buf *why)
 {
@@ -21,9 +22,11 @@ static int look_up(const char *record, const char *scheme, const char *domain, b
     int rc = dns_services(name, &records, &n);
 
     if (rc != 0) {
-        buf_printf(why, "lookup %s on ", name);
+        buf_printf(why, VOICE("cannot look up %s at the name server ", "lookup %s on "), name);
         dns_add_server(why);
-        buf_printf(why, rc == ERR_MALFORMED ? ": cannot unmarshal DNS message" : ": no such host");
+        buf_printf(why, rc == ERR_MALFORMED
+                            ? VOICE(": its response is malformed", ": cannot unmarshal DNS message")
+                            : ": no such host");
     }
     for (unsigned i = 0; rc == 0 && i < n; i++) {
         buf_clear(&entry);
@@ -44,7 +47,7 @@ int dns_discover(const char *domain, bool insecure, struct endpoints *out, struc
     int with_tls = look_up("_etcd-client-ssl", "https", domain, true, out, &words);
 
     if (with_tls != 0)
-        buf_lit(&words, " and ");
+        buf_printf(&words, VOICE("; ", " and "));
 
     int without = look_up("_etcd-client", "http", domain, insecure, out, &words);
     int rc = with_tls != 0 && without != 0 ? with_tls : 0;
@@ -52,7 +55,8 @@ int dns_discover(const char *domain, bool insecure, struct endpoints *out, struc
     if (with_tls == ERR_USAGE || without == ERR_USAGE)
         rc = ERR_USAGE;
     if (rc != 0)
-        buf_printf(why, "dns lookup errors: %s", buf_cstr(&words));
+        buf_printf(why, VOICE("--discovery-srv found no server: %s", "dns lookup errors: %s"),
+                   buf_cstr(&words));
     buf_fini(&words);
     return rc;
 }

@@ -1,11 +1,12 @@
 /* endpoints: see endpoints.h. The reading of an entry is Go's url.Parse as far as entries can tell.
  */
+#include "client/common/endpoints.h"
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/proto/url.h"
 #include "base/text_quote.h"
-#include "client/common/endpoints.h"
+#include "base/voice.h"
 
 #include <ctype.h>
 #include <string.h>
@@ -36,10 +37,10 @@ static char *copy(struct span s)
     return text.ptr;
 }
 
-/* Go's message: the entry, and a reason that may end with a PART of it in quotes. */
+/* Appends the entry, and a reason that may end with a PART of it in quotes. */
 static int unreadable(struct buf *why, struct span entry, const char *reason, struct span part)
 {
-    buf_lit(why, "parse ");
+    buf_printf(why, VOICE("invalid endpoint ", "parse "));
     text_quote(why, entry);
     buf_printf(why, ": %s", reason);
     if (part.len > 0)
@@ -127,9 +128,13 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
     size_t scheme = scheme_length(entry);
 
     if (span_has_control(entry))
-        return unreadable(why, entry, "net/url: invalid control character in URL", SPAN(""));
+        return unreadable(
+            why, entry,
+            VOICE("it has a control character", "net/url: invalid control character in URL"),
+            SPAN(""));
     if (scheme == SIZE_MAX)
-        return unreadable(why, entry, "missing protocol scheme", SPAN(""));
+        return unreadable(why, entry, VOICE("write HOST:PORT or a URL", "missing protocol scheme"),
+                          SPAN(""));
     if (scheme == 0) {
         scheme = 4;
         buf_lit(&text, "http:");

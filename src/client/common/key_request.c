@@ -1,7 +1,8 @@
 /* key_request: see key_request.h. */
+#include "client/common/key_request.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"
-#include "client/common/key_request.h"
+#include "base/voice.h"
 
 void pair_text(struct buf *pairs, const char *name, struct span value)
 {
@@ -112,15 +113,17 @@ void key_request_fini(struct key_request *r)
     buf_fini(&r->form);
 }
 
-/* quirk: arguments are looked at only when the cluster has answered (endpoints). */
+/* quirk: without a key and without a server, the exit status is that of the outage (endpoints). */
 enum exit_status key_begin(struct session *s, const struct opts *o, const char **key)
 {
     enum exit_status status = session_open(s, true);
 
+    if (o->args_count == 0 && (status == EXIT_FINE || voice_get() == VOICE_PLAIN))
+        session_refuse_count(s, "Error:  key required");
     if (status != EXIT_FINE)
         return status;
     if (o->args_count == 0)
-        return session_fail_text("key required", EXIT_ARGUMENTS);
+        return EXIT_ARGUMENTS;
     *key = o->args[0];
     session_start_clock(s);
     return EXIT_FINE;

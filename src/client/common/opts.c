@@ -1,11 +1,12 @@
 /* opts: see opts.h. */
+#include "client/common/opts.h"
 #include "base/duration.h"
 #include "base/err.h"
 #include "base/flags.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/text_quote.h"
-#include "client/common/opts.h"
+#include "base/voice.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -82,6 +83,14 @@ static int read_int(const char *text, int64_t *out)
 
 static int bad_value(struct buf *why, const char *value, struct span name, bool is_bool, bool range)
 {
+    if (voice_get() == VOICE_PLAIN) {
+        buf_printf(why, "%s%.*s takes %s, not ", name.len > 1 ? "--" : "-", (int)name.len, name.ptr,
+                   is_bool ? "true or false"
+                   : range ? "a number with fewer digits"
+                           : "a whole number");
+        text_quote(why, span_of(value));
+        return ERR_USAGE;
+    }
     buf_printf(why, is_bool ? "invalid boolean value " : "invalid value ");
     text_quote(why, span_of(value));
     buf_printf(why, is_bool ? " for -%.*s: %s" : " for flag -%.*s: %s", (int)name.len, name.ptr,
@@ -176,8 +185,30 @@ static int no_value(struct opts *o, const struct opt_def *def, struct span name,
         if (read_int(o->args[0], &number) != 0)
             return bad_value(why, o->args[0], name, false, false);
     }
-    buf_printf(why, "flag needs an argument: -%.*s", (int)name.len, name.ptr);
+    if (voice_get() == VOICE_PLAIN)
+        buf_printf(why, "--%s needs a value", def->name);
+    else
+        buf_printf(why, "flag needs an argument: -%.*s", (int)name.len, name.ptr);
     return ERR_USAGE;
+}
+
+static int no_option(struct opts *o, const struct flags *f, struct buf *why)
+{
+    bool is_malformed = f->name.len == 0 || f->name.ptr[0] == '-';
+
+    o->unknown = is_malformed ? NULL : f->word;
+    if (voice_get() == VOICE_PLAIN)
+        opts_add_unknown(why, f->word);
+    else if (is_malformed)
+        buf_printf(why, "bad flag syntax: %s", f->word);
+    else
+        buf_printf(why, "flag provided but not defined: -%.*s", (int)f->name.len, f->name.ptr);
+    return ERR_USAGE;
+}
+
+void opts_add_unknown(struct buf *why, const char *word)
+{
+    buf_printf(why, "unknown option %.*s", (int)strcspn(word, "="), word);
 }
 
 static void set_fallbacks(struct opts *o)
@@ -223,16 +254,8 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
             f.only_arguments = f.only_arguments || place == OPTS_LEADING;
             continue;
         }
-        if (def == NULL) {
-            if (f.name.len == 0 || f.name.ptr[0] == '-') {
-                buf_printf(why, "bad flag syntax: %s", f.word);
-            } else {
-                buf_printf(why, "flag provided but not defined: -%.*s", (int)f.name.len,
-                           f.name.ptr);
-                o->unknown = f.word;
-            }
-            return ERR_USAGE;
-        }
+        if (def == NULL)
+            return no_option(o, &f, why);
         if (def->kind != OPT_BOOL && !flags_take_value(&f))
             return no_value(o, def, f.name, why);
         if (f.value == NULL)

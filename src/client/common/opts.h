@@ -52,7 +52,7 @@ struct opts {
     size_t args_count;
     size_t dashes_at;      /* arguments before `--`; SIZE_MAX without it */
     uint64_t follows_bool; /* a bit for each of the first arguments: see opts_follows_bool */
-    const char *unknown;   /* the word that opts_parse has refused as no option of `defs`, or NULL */
+    const char *unknown; /* the word that opts_parse has refused as no option of `defs`, or NULL */
 };
 
 enum opts_place {
@@ -60,11 +60,13 @@ enum opts_place {
     OPTS_ANYWHERE, /* options of the command count wherever they stand before `--` */
 };
 
-/* Parses COUNT words (kept until opts_fini). Returns 0, or ERR_USAGE with Go's message appended to
+/* Parses COUNT words (kept until opts_fini). Returns 0, or ERR_USAGE with the reason appended to
  * WHY; O is to be finished in both cases. */
 int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, enum opts_place place,
                enum opts_syntax syntax, char **words, size_t count, struct buf *why) CP_MUST_CHECK;
 void opts_fini(struct opts *o);
+/* Appends the error for WORD. It leaves out a value after `=`, which may be a password. */
+void opts_add_unknown(struct buf *why, const char *word);
 
 /* Returns a copy for opts_fini, which borrows the same words. */
 struct opts opts_copy(const struct opts *o);

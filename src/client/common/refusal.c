@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
+#include "base/voice.h"
 #include "client/common/reply.h"
 #include "client/httpc/http_cause.h"
 #include "client/httpc/http_proxy.h"
@@ -56,21 +57,22 @@ static void describe_refusal(struct buf *out, const char *endpoint, const struct
     /* A member gives a reason or its cluster id, and never sends a web page. */
     if (reason.len == 0 && reply->cluster_id.len == 0 &&
         (may_use_proxy || span_starts(buf_as_span(&reply->body), SPAN("<")))) {
-        buf_printf(out, "client: a proxy answers for %s with status %d%s", endpoint, reply->status,
+        buf_printf(out, "a proxy answers for %s with status %d%s", endpoint, reply->status,
                    may_use_proxy ? ": check http_proxy and no_proxy" : "");
         return;
     }
-    buf_printf(out, "client: etcd member %s ", endpoint);
+    buf_printf(out, VOICE("%s ", "etcd member %s "), endpoint);
     if (reason.len > 0)
         buf_printf(out, "answers: %.*s", (int)reason.len, reason.ptr);
     else if (reply->status == 500 || reply->status == 503)
         buf_lit(out, "has no leader");
+    else if (voice_get() == VOICE_PLAIN)
+        buf_printf(out, "answers with HTTP status %d", reply->status);
     else
         buf_printf(out, "returns server error [%s]", status_words(reply->status));
 }
 
-int refusal_of_member(const char *endpoint, const struct http_reply *reply, bool is_etcdctl,
-                      struct fail *f)
+int refusal_of_member(const char *endpoint, const struct http_reply *reply, struct fail *f)
 {
     enum fail_cause cause = http_cause_of_response(reply);
     struct buf reason = {0};
@@ -86,9 +88,9 @@ int refusal_of_member(const char *endpoint, const struct http_reply *reply, bool
             f->index = 0;
     }
     reply_reason(reply, &reason);
-    if (cause == FAIL_CROWDED && !is_etcdctl)
+    if (cause == FAIL_CROWDED && voice_get() == VOICE_PLAIN)
         buf_lit(&reason, "too many connections");
-    describe_refusal(&f->text, endpoint, reply, buf_as_span(&reason));
+    describe_refusal(fail_prefixed(f), endpoint, reply, buf_as_span(&reason));
     buf_fini(&reason);
     return ERR_NET;
 }
@@ -106,17 +108,16 @@ static void describe_long_url(struct buf *out, const struct http_reply *reply)
                    reply->status);
 }
 
-int refusal_of_request(const struct http_reply *reply, bool is_etcdctl, struct fail *f)
+int refusal_of_request(const struct http_reply *reply, struct fail *f)
 {
     enum fail_cause cause = http_cause_of_response(reply);
 
-    if (cause == FAIL_WANTS_HTTPS && !is_etcdctl) {
-        buf_lit(&f->text, "client: the server expects https, not http");
+    if (cause == FAIL_WANTS_HTTPS && voice_get() == VOICE_PLAIN) {
+        buf_lit(&f->text, "the server expects https, not http");
     } else if (cause == FAIL_LONG_URL) {
-        buf_lit(&f->text, "client: ");
-        describe_long_url(&f->text, reply);
+        describe_long_url(fail_prefixed(f), reply);
     } else if (cause == FAIL_GATEWAY_REFUSED) {
-        buf_printf(&f->text, "client: a proxy or web server refused the request with status %d%s",
+        buf_printf(fail_prefixed(f), "a proxy or web server refused the request with status %d%s",
                    reply->status,
                    reply->status == 413 ? ": it is too large. In nginx, raise client_max_body_size"
                                         : "");

@@ -6,26 +6,38 @@
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
 #include "base/text_quote.h"
+#include "base/voice.h"
 #include "client/common/preview.h"
 #include "client/httpc/http_cause.h"
 #include "client/tree/listing.h"
 
 #include <errno.h>
 
-#define INVALID_JSON                                                                               \
-    "client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint"
+/* Replaces the text of F, which is in Go's words, unless the voice is that of etcdctl. */
+static void reword_foreign(const struct http_reply *r, struct fail *f)
+{
+    if (voice_get() != VOICE_PLAIN)
+        return;
+    buf_clear(&f->text);
+    if (reply_lacks_route(r))
+        buf_lit(&f->text, "the endpoint does not serve the v2 API; it may be a peer port");
+    else
+        buf_printf(&f->text, "the response is not one of the v2 API (HTTP status %d)", r->status);
+}
 
 int reply_json(const struct http_reply *r, json_t **root, struct fail *f)
 {
     json_error_t error;
 
-    if (!gojson_check(buf_as_span(&r->body), &f->text))
+    if (!gojson_check(buf_as_span(&r->body), &f->text)) {
+        reword_foreign(r, f);
         return ERR_MALFORMED;
+    }
     *root = json_loadb(r->body.ptr, r->body.len, JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
     if (*root != NULL)
         return 0;
     if (json_error_code(&error) == json_error_stack_overflow) {
-        buf_printf(&f->text, "client: response is nested more than %d levels deep",
+        buf_printf(fail_prefixed(f), "response is nested more than %d levels deep",
                    JSON_PARSER_MAX_DEPTH);
         return -EOVERFLOW;
     }
@@ -48,6 +60,8 @@ int reply_message(const struct http_reply *r, struct fail *f)
 int reply_unexpected(const struct http_reply *r, struct fail *f)
 {
     buf_printf(&f->text, "unexpected status code %d", r->status);
+    if (reply_lacks_route(r))
+        reword_foreign(r, f);
     return ERR_NET;
 }
 
@@ -105,7 +119,10 @@ uint64_t reply_code(const struct http_reply *r)
 int reply_invalid_json(struct fail *f)
 {
     buf_clear(&f->text);
-    buf_lit(&f->text, INVALID_JSON);
+    buf_printf(&f->text,
+               VOICE("the response is not one of the v2 API",
+                     "client: response is invalid json. The endpoint is probably not valid "
+                     "etcd cluster endpoint"));
     return ERR_MALFORMED;
 }
 
@@ -173,6 +190,8 @@ static int refused(const struct http_reply *r, struct fail *f)
     int rc = reply_json(r, &root, f) == 0 && json_is_object(root) ? explain(root, f)
                                                                   : reply_invalid_json(f);
 
+    if (!json_is_object(root))
+        reword_foreign(r, f);
     if (r->lacks.len > 0) {
         buf_clear(&f->lack);
         buf_lit(&f->lack, ": the user lacks ");
@@ -189,6 +208,7 @@ static int take_index(const struct http_reply *r, struct event_reply *out, struc
     buf_lit(&f->text, "strconv.ParseUint: parsing ");
     text_quote(&f->text, buf_as_span(&r->etcd_index));
     buf_lit(&f->text, ": invalid syntax");
+    reword_foreign(r, f);
     return ERR_MALFORMED;
 }
 
@@ -265,7 +285,7 @@ int reply_event(const struct http_reply *r, struct event_reply *out, struct fail
     if (r->body.len == 0) {
         (void)take_index(r, out, f);
         buf_clear(&f->text);
-        buf_lit(&f->text, "client: response body is empty");
+        buf_lit(fail_prefixed(f), "response body is empty");
         return ERR_MALFORMED;
     }
 

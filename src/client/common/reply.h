@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Gives the value in *ROOT (json_decref), or ERR_MALFORMED with Go's message in F. */
+/* Gives the value in *ROOT (json_decref), or ERR_MALFORMED with the reason in F. */
 int reply_json(const struct http_reply *r, json_t **root, struct fail *f) CP_MUST_CHECK;
 /* ERR_NET, with the `message` member of the body in F, or why it cannot be read. */
 int reply_message(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
@@ -20,7 +20,7 @@ void reply_reason(const struct http_reply *r, struct buf *out);
 uint64_t reply_code(const struct http_reply *r);
 /* ERR_MALFORMED: the response is not one of the key API. */
 int reply_invalid_json(struct fail *f) CP_MUST_CHECK;
-/* ERR_NET: "unexpected status code N". */
+/* ERR_NET: the route has no response with this HTTP status. */
 int reply_unexpected(const struct http_reply *r, struct fail *f) CP_MUST_CHECK;
 /* -ENOTSUP, with FAIL_TOO_OLD. `lack` is such as "cannot read the past". */
 int reply_too_old(const char *lack, struct fail *f) CP_MUST_CHECK;

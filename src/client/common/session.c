@@ -3,6 +3,7 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/voice.h"
 #include "client/common/dns.h"
 #include "client/common/password.h"
 #include "client/common/print.h"
@@ -202,10 +203,12 @@ static enum exit_status sync_endpoints(struct session *s)
     int rc = sync_in_time(s, &f);
 
     if (rc != 0 && f.cause == FAIL_NO_ENDPOINTS) {
-        print_endpoints(s,
-                        "etcd cluster has no published client endpoints.\n"
-                        "Try '--no-sync' if you want to access non-published client endpoints",
-                        ".");
+        print_endpoints(
+            s,
+            VOICE("The members advertise no client URL. Give --no-sync to use your endpoints ",
+                  "etcd cluster has no published client endpoints.\n"
+                  "Try '--no-sync' if you want to access non-published client endpoints"),
+            ".");
         status = session_fail(&f, EXIT_SERVER);
     } else if (rc != 0 && fail_is_unreached(&f)) {
         status = session_fail(&f, EXIT_CONNECTION);
@@ -241,7 +244,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
     if (rc == 0)
         rc = read_credentials(s, &why);
     if (rc != 0) {
-        fprintf(stderr, "%s\n", buf_cstr(&why));
+        fprintf(stderr, VOICE("Error:  %s\n", "%s\n"), buf_cstr(&why));
         buf_fini(&why);
         return EXIT_ARGUMENTS;
     }
@@ -253,8 +256,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
     tell_left_out(s, &left_out);
     take_given_endpoints(&s->client);
     s->client.http = http_new(&tls);
-    s->client.is_etcdctl = session_is_etcdctl(s);
-    s->client.seeks_live = opts_flag(s->global, "no-sync") && !s->client.is_etcdctl;
+    s->client.seeks_live = opts_flag(s->global, "no-sync") && !session_is_etcdctl(s);
     s->client.debug = opts_flag(s->global, "debug");
     s->client.header_timeout_ns = opts_int(s->global, "timeout");
     if (with_sync && !opts_flag(s->global, "no-sync")) {
@@ -289,7 +291,7 @@ void session_copy(const struct session *s, struct session *out)
         .debug = c->debug,
         .header_timeout_ns = c->header_timeout_ns,
         .is_lasting = c->is_lasting,
-        .is_etcdctl = c->is_etcdctl,
+        .future = c->future,
         .user = c->user != NULL ? mem_strdup(c->user) : NULL,
         .password = c->password != NULL ? mem_strdup(c->password) : NULL,
         .password_file = c->password_file,
@@ -362,7 +364,7 @@ enum exit_status session_begin(struct session *s, const struct opts *o, size_t a
                                const char *wrong)
 {
     if (o->args_count != args)
-        return session_refuse(wrong);
+        return session_refuse_count(s, wrong);
 
     enum exit_status status = session_open(s, true);
 
@@ -408,6 +410,14 @@ enum exit_status session_fail_bare(const struct fail *f)
 enum exit_status session_refuse(const char *text)
 {
     fprintf(stderr, "%s\n", text);
+    return EXIT_ARGUMENTS;
+}
+
+enum exit_status session_refuse_count(const struct session *s, const char *wrong)
+{
+    if (voice_get() == VOICE_ETCD)
+        return session_refuse(wrong);
+    fprintf(stderr, "Error:  wrong number of arguments\n%s", s->usage);
     return EXIT_ARGUMENTS;
 }
 

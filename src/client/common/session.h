@@ -22,6 +22,7 @@ enum exit_status {
 struct session {
     const char *program;         /* as help texts name it */
     const char *group, *command; /* that runs; group is "" for most */
+    const char *usage;           /* the usage line of that command, with its newline */
     struct opts *global;         /* of commands_options */
     const char *output;          /* --output */
     struct client client;
@@ -48,7 +49,7 @@ int session_find_members(struct session *s, struct fail *f) CP_MUST_CHECK;
 /* Calls client_follow_members, unless --no-sync was given. */
 void session_follow_members(struct session *s);
 /* Opens the session for a command with exactly ARGS arguments, and starts its clock. Another number
- * is refused with WRONG. */
+ * is refused by session_refuse_count. */
 enum exit_status session_begin(struct session *s, const struct opts *o, size_t args,
                                const char *wrong) CP_MUST_CHECK;
 /* From now on --total-timeout runs. */
@@ -62,7 +63,8 @@ void session_close(struct session *s);
 /* Checks files and pairing of the TLS options; 0 or ERR_USAGE with the message in WHY. */
 int session_check_tls(const struct session *s, struct buf *why) CP_MUST_CHECK;
 
-/* Under that name the client behaves as etcd's, also where `copse` does better. */
+/* Under that name the client behaves as etcd's, also where `copse` does better. To choose
+ * only between two wordings, see base/voice.h. */
 bool session_is_etcdctl(const struct session *s);
 
 /* For commands that print text or JSON: refuses any other --output. */
@@ -78,6 +80,8 @@ enum exit_status session_fail_text(const char *text, enum exit_status status);
 /* The bare text on err, as member, user, role and auth say it; returns EXIT_ARGUMENTS. */
 enum exit_status session_fail_bare(const struct fail *f);
 enum exit_status session_refuse(const char *text);
+/* Refuses the number of arguments, and shows the usage line. etcdctl prints WRONG instead. */
+enum exit_status session_refuse_count(const struct session *s, const char *wrong);
 /* Says on err how to get the help of the command. */
 void session_point_to_help(const struct session *s);
 

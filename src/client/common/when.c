@@ -219,7 +219,7 @@ enum exit_status when_check_index(struct session *s, const struct opts *o, const
     struct http_reply reply = {0};
     struct fail f = {0};
     json_t *root = NULL;
-    uint64_t index;
+    uint64_t index, latest;
     enum exit_status status = EXIT_FINE;
 
     if (!num_u64(span_of(opts_text(o, name)), &index) || index == UINT64_MAX)
@@ -237,6 +237,9 @@ enum exit_status when_check_index(struct session *s, const struct opts *o, const
         if (after > index)
             status = doubt(o, name, text);
     }
+    if (reply.condition != HTTP_SICK && num_u64(buf_as_span(&reply.etcd_index), &latest) &&
+        latest < index)
+        s->client.future = (struct client_future){.wanted = index, .latest = latest};
     json_decref(root);
     http_reply_fini(&reply);
     key_request_fini(&r);

@@ -15,6 +15,8 @@
  * is absent, and prints why it is refused. */
 enum exit_status when_option(const struct opts *o, const char *name, struct buf *out) CP_MUST_CHECK;
 /* Asks the server whether the option is an index inside a transaction on KEY. The session is open.
+ * An index that does not exist yet is noted in the client, so that waiting for it in vain does not
+ * read as an outage.
  * A failed request counts as no: the caller's own request will tell why. */
 enum exit_status when_check_index(struct session *s, const struct opts *o, const char *name,
                                   const char *key) CP_MUST_CHECK;

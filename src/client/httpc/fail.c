@@ -2,6 +2,7 @@
 
 #include "base/num.h"
 #include "base/proto/v2.h"
+#include "base/voice.h"
 
 #include <ctype.h>
 
@@ -105,6 +106,23 @@ int fail_explain(const struct fail *f, struct err *e)
     buf_span(&line, buf_as_span(&f->lack));
     err_set(e, ERR_NET, "%s", buf_cstr(&line));
     buf_fini(&line);
+    return ERR_NET;
+}
+
+struct buf *fail_prefixed(struct fail *f)
+{
+    buf_span(&f->text, VOICE(SPAN(""), SPAN("client: ")));
+    return &f->text;
+}
+
+int fail_cut_short(struct fail *f, enum fail_cause cause)
+{
+    f->cause = cause;
+    if (cause == FAIL_WOKEN)
+        buf_printf(&f->text, VOICE("the request was interrupted", "context canceled"));
+    else
+        buf_printf(&f->text,
+                   VOICE("timed out waiting for a response", "context deadline exceeded"));
     return ERR_NET;
 }
 

@@ -1,4 +1,4 @@
-/* fail: why a request failed. The text is for people, and is worded as etcdctl does. Code tests the
+/* fail: why a request failed. The text is for people, and depends on base/voice.h. Code tests the
  * cause or the error code, or asks the table in fail.c what follows from the cause. */
 #pragma once
 
@@ -95,6 +95,10 @@ bool fail_is_missing(const struct fail *f);
 /* Puts the failure into one line that stays the same when it repeats. Returns ERR_NET. */
 int fail_explain(const struct fail *f, struct err *e);
 
+/* Returns `f->text`, after appending the prefix that etcdctl gives the errors of its Go package. */
+struct buf *fail_prefixed(struct fail *f);
+/* Sets FAIL_OUT_OF_TIME or FAIL_WOKEN, and appends its text. Returns ERR_NET. */
+int fail_cut_short(struct fail *f, enum fail_cause cause);
 /* Appends the text of an errno as Go has it: in lower case. */
 void fail_add_errno(struct buf *out, int errnum);
 

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/libcurl_options.h"
+#include "base/voice.h"
 #include "client/httpc/http_priv.h"
 
 #include <fcntl.h>
@@ -142,10 +143,12 @@ static int out_of_time(const struct http_transfer *t, const struct http_call *ca
     uint64_t now = clock_mono_ns(&clock_system);
 
     if (call->deadline_ns > 0 && now >= call->deadline_ns) {
-        buf_lit(&f->text, "context deadline exceeded");
-        f->cause = FAIL_OUT_OF_TIME;
+        fail_cut_short(f, FAIL_OUT_OF_TIME);
     } else if (awaits_head(t, call) && now >= call->header_deadline_ns) {
-        buf_printf(&f->text, "client: endpoint %s exceeded header timeout", call->endpoint);
+        buf_printf(
+            &f->text,
+            VOICE("%s did not respond in time", "client: endpoint %s exceeded header timeout"),
+            call->endpoint);
         f->cause = is_stale(t) ? FAIL_STALE : FAIL_SILENT;
     } else {
         return 0;
@@ -223,10 +226,8 @@ static int wait_for_more(struct http_transfer *t, const struct http_call *call, 
     }
     if (others[0].revents == 0)
         return 0;
-    buf_lit(&f->text, "context canceled");
-    f->cause = FAIL_WOKEN;
     f->stage = http_stage(t, CURLE_OPERATION_TIMEDOUT);
-    return ERR_NET;
+    return fail_cut_short(f, FAIL_WOKEN);
 }
 
 static int run(struct http_transfer *t, const struct http_call *call, struct fail *f)
@@ -330,7 +331,7 @@ int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *
             return 0;
         if (running == 0) {
             if (result_of(t, &call, f) == 0) {
-                buf_lit(&f->text, "EOF");
+                buf_printf(&f->text, VOICE("the server ended the response", "EOF"));
                 f->cause = FAIL_CUT;
             }
             return ERR_NET;

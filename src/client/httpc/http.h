@@ -1,5 +1,5 @@
-/* http: one HTTP exchange with one server over libcurl; its failures in the words of Go's net
- * package. Connections are kept open from one exchange to the next. */
+/* http: one HTTP exchange with one server over libcurl. Connections are kept open from one
+ * exchange to the next. */
 #pragma once
 
 #include "base/buf.h"
@@ -15,7 +15,7 @@ struct http_transfer;
 struct http_tls {
     const char *cert_file, *key_file, *ca_file; /* "" for none; kept until http_free */
     const char *server_name; /* that certificates must name; "": the host of the URL */
-    bool unverified; /* accepts any certificate. Only for `alive`, which sends no secret */
+    bool unverified;         /* accepts any certificate. Only for `alive`, which sends no secret */
 };
 
 struct http_call {

@@ -63,7 +63,7 @@ bool http_answers(const struct http *like, const struct http_call *call)
 
 int http_fail_silent(const struct http_transfer *t, const struct http_call *call, struct fail *f)
 {
-    buf_printf(&f->text, "client: endpoint %s no longer answers", call->endpoint);
+    buf_printf(fail_prefixed(f), "endpoint %s no longer answers", call->endpoint);
     f->cause = FAIL_SILENT;
     f->stage = http_stage(t, CURLE_OPERATION_TIMEDOUT);
     return ERR_NET;

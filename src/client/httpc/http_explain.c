@@ -1,10 +1,11 @@
-/* http_explain: why an exchange failed, in the words of Go's net package. */
+/* http_explain: why an exchange failed. The words of etcdctl are those of Go's net package. */
 #include "base/authorities.h"
 #include "base/clock.h"
 #include "base/dns.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
 #include "base/proto/response_head.h"
+#include "base/voice.h"
 #include "client/httpc/http_priv.h"
 
 #include <errno.h>
@@ -51,49 +52,54 @@ static void add_broken(struct http_transfer *t, struct buf *b, const char *verb,
     curl_easy_getinfo(t->easy, CURLINFO_LOCAL_PORT, &local_port);
     curl_easy_getinfo(t->easy, CURLINFO_PRIMARY_IP, &remote);
     curl_easy_getinfo(t->easy, CURLINFO_PRIMARY_PORT, &remote_port);
-    buf_printf(b, "%s tcp %s:%ld->%s:%ld: %s: ", verb, local, local_port, remote, remote_port,
-               verb);
+    if (voice_get() == VOICE_PLAIN)
+        buf_printf(b, "lost the connection to %s:%ld: ", remote, remote_port);
+    else
+        buf_printf(b, "%s tcp %s:%ld->%s:%ld: %s: ", verb, local, local_port, remote, remote_port,
+                   verb);
     fail_add_errno(b, errnum != 0 ? (int)errnum : ECONNRESET);
 }
 
 static void explain(struct http_transfer *t, const struct http_call *call, CURLcode rc,
-                   struct fail *f)
+                    struct fail *f)
 {
     long errnum = 0;
 
     curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &errnum);
     if (f->cause == FAIL_TLS_REFUSED && rc != CURLE_SSL_CONNECT_ERROR) {
-        buf_lit(&f->text, "remote error: tls: bad certificate");
+        buf_printf(&f->text, VOICE("the server refused the TLS handshake: bad certificate",
+                                   "remote error: tls: bad certificate"));
         return;
     }
     switch (rc) {
     case CURLE_COULDNT_CONNECT:
-        buf_printf(&f->text, "dial tcp %s: connect: ", t->dialled);
+        buf_printf(&f->text, VOICE("cannot connect to %s: ", "dial tcp %s: connect: "), t->dialled);
         fail_add_errno(&f->text, errnum != 0 ? (int)errnum : ECONNREFUSED);
         break;
     case CURLE_OPERATION_TIMEDOUT:
-        buf_printf(&f->text, "dial tcp %s", t->dialled);
+        buf_printf(&f->text, VOICE("cannot connect to %s", "dial tcp %s"), t->dialled);
         if (t->dialled[0] == '\0')
             add_host(&f->text, call->url);
-        buf_lit(&f->text, ": i/o timeout");
+        buf_printf(&f->text, VOICE(": timed out", ": i/o timeout"));
         break;
     case CURLE_COULDNT_RESOLVE_HOST:
-        buf_lit(&f->text, "dial tcp: lookup ");
+        buf_printf(&f->text, VOICE("cannot look up ", "dial tcp: lookup "));
         add_host(&f->text, call->url);
-        buf_lit(&f->text, " on ");
+        buf_printf(&f->text, VOICE(" at the name server ", " on "));
         dns_add_server(&f->text);
         buf_lit(&f->text, ": no such host");
         break;
     case CURLE_ABORTED_BY_CALLBACK: /* note_sending */
     case CURLE_GOT_NOTHING:
         if (call->changes)
-            buf_printf(&f->text, "client: %s closed the connection without an answer",
+            buf_printf(fail_prefixed(f), "%s closed the connection without an answer",
                        call->endpoint);
         else
-            buf_lit(&f->text, "EOF");
+            buf_printf(&f->text,
+                       VOICE("the server closed the connection without an answer", "EOF"));
         break;
     case CURLE_PARTIAL_FILE:
-        buf_lit(&f->text, "unexpected EOF");
+        buf_printf(&f->text, VOICE("the response was cut off", "unexpected EOF"));
         break;
     case CURLE_RECV_ERROR:
         add_broken(t, &f->text, "read", errnum);
@@ -143,7 +149,7 @@ int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode
 
     curl_easy_getinfo(t->easy, CURLINFO_HTTP_CONNECTCODE, &tunnel_status);
     if (tunnel_status >= 300) {
-        buf_lit(&f->text, "client: a proxy answers for ");
+        buf_lit(fail_prefixed(f), "a proxy answers for ");
         add_host(&f->text, call->url);
         buf_printf(&f->text, " with status %ld: check https_proxy and no_proxy", tunnel_status);
         f->cause = FAIL_UNREACHABLE;

@@ -1,9 +1,10 @@
 /* tls_files: see tls_files.h. The reading of PEM is Go's: text between blocks is passed over,
  * and so is a block that is not well-formed. */
+#include "client/httpc/tls_files.h"
 #include "base/err.h"
 #include "base/file.h"
 #include "base/span.h"
-#include "client/httpc/tls_files.h"
+#include "base/voice.h"
 
 #include <gnutls/gnutls.h>
 #include <gnutls/x509.h>
@@ -28,14 +29,17 @@ static int refuse(struct buf *why, const char *text)
 }
 
 /* Ends OUT with a zero byte, not counted. */
-static int read_file(const char *path, struct buf *out, struct buf *why)
+static int read_file(const char *kind, const char *path, struct buf *out, struct buf *why)
 {
     int rc = file_read(path, FILE_BYTES_MAX, out);
 
     (void)buf_cstr(out);
     if (rc == 0)
         return 0;
-    buf_printf(why, "%s %s: ", rc == -EISDIR ? "read" : "open", path);
+    if (voice_get() == VOICE_PLAIN)
+        buf_printf(why, "cannot read the %s file %s: ", kind, path);
+    else
+        buf_printf(why, "%s %s: ", rc == -EISDIR ? "read" : "open", path);
     fail_add_errno(why, -rc);
     return ERR_USAGE;
 }
@@ -203,19 +207,21 @@ int tls_files_check(const struct http_tls *tls, struct buf *why)
     int rc = 0;
 
     if ((tls->cert_file[0] == '\0') != (tls->key_file[0] == '\0')) {
-        buf_printf(why, "KeyFile and CertFile must both be present[key: %s, cert: %s]",
+        buf_printf(why,
+                   VOICE("give both --key-file and --cert-file, not only %s%s",
+                         "KeyFile and CertFile must both be present[key: %s, cert: %s]"),
                    tls->key_file, tls->cert_file);
         return ERR_USAGE;
     }
     if (tls->cert_file[0] != '\0') {
-        rc = read_file(tls->cert_file, &certificate, why);
+        rc = read_file("certificate", tls->cert_file, &certificate, why);
         if (rc == 0)
-            rc = read_file(tls->key_file, &key, why);
+            rc = read_file("key", tls->key_file, &key, why);
         if (rc == 0)
             rc = check_identity(certificate.ptr, key.ptr, why);
     }
     if (rc == 0 && tls->ca_file[0] != '\0') {
-        rc = read_file(tls->ca_file, &authorities, why);
+        rc = read_file("CA", tls->ca_file, &authorities, why);
         if (rc == 0)
             rc = check_authorities(authorities.ptr, why);
     }

@@ -1,6 +1,7 @@
 /* options_show: the table for people: --help, and a configuration file of all settings. */
 #include "server/serve/options_show.h"
 
+#include "base/voice.h"
 #include "server/serve/options_priv.h"
 
 static const char *const headings[GROUPS] = {
@@ -26,7 +27,9 @@ static void help_row(FILE *out, const struct option_def *d)
     snprintf(left, sizeof(left), "--%s %s", d->flag, d->argument != NULL ? d->argument : "");
     fprintf(out, "  %-34s %s", left, d->text);
     if (shows_default(d))
-        fprintf(out, " (default %s)", d->fallback);
+        fprintf(out, " (default %s)",
+                strcmp(d->fallback, "default") == 0 ? VOICE("\"default\"", "default")
+                                                    : d->fallback);
     fputc('\n', out);
 }
 

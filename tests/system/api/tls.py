@@ -253,7 +253,7 @@ def test_variables_of_the_server():
             done = subprocess.run([os.environ["COPSE"], "--no-sync", "--endpoints", url, "--ca-file", ca(), "set", "/a", "1"], env=env,
                                   capture_output=True, text=True, timeout=PATIENCE_S, check=False)
             assert (done.returncode, done.stdout) == (0, "1\n"), done
-            assert ("are left out: open /absent/key" in done.stderr) == told, done
+            assert ("are left out: cannot read the key file /absent/key" in done.stderr) == told, done
 
 
 # ---- the wrong protocol

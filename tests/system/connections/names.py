@@ -56,7 +56,7 @@ def test_watch_waits_for_discovery(names):
         with Background([*words, "/web", "dest"], cwd=m.home) as once:
             assert once.ended() == 1
         with Background([*words, "--watch", "--report", "/status/m", "/web", "dest"], cwd=m.home) as pull:
-            pull.says("dns lookup errors")
+            pull.says("--discovery-srv found no server")
             names.records = {"_etcd-client._tcp.example.test": [(m.port, "m1.example.test")]}
             wait_for(lambda: content(m.dest) == b"1", "pull does not find the member")
 

@@ -87,7 +87,7 @@ def test_unreachable_server_is_named_once_with_advice():
                    for addresses, wanted in (([dead], 2), ([dead, broken], 4))]
     for addresses, wanted, status, text in results:
         first, advice = text.splitlines()
-        assert status == wanted and "etcd cluster is unavailable or misconfigured; error #0: " in first, (status, text)
+        assert status == wanted and first.startswith("Error:  the cluster is unavailable: "), (status, text)
         assert "--endpoints" in advice and all(text.count(words) == 1 for words in ("connection refused", *addresses)), text
 
 

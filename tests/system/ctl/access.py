@@ -124,7 +124,7 @@ def test_a_user_outlives_a_removed_role(m):
 
 def test_a_missing_right_is_named_in_scripts_and_logs(m):
     assert "The password is correct, but ann lacks permission to write /k." in m.ctl("-u", "ann:annpw", "set", "/k", "1", status=4).stderr
-    assert "lacks" not in m.ctl("-u", "ann:wrong", "set", "/k", "1", status=4).stderr
+    assert "\nThe password is wrong, or" in m.ctl("-u", "ann:wrong", "set", "/k", "1", status=4).stderr
     as_root(m, "user", "add", "web1:pw", "--read", "/web")
     with Background(m.ctl_words("-u", "web1:pw", "pull", "--watch", "/db", m.dir + "/db")) as pull:
         pull.says("the user lacks the right to read /db")

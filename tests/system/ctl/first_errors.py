@@ -18,7 +18,7 @@ def check_advice(url, advice, *options):
     for command, status in STATUSES.items():
         code, text = copse("--endpoints", url, *options, *command.split())
         assert code != 0 and status in (None, code) and advice in text.splitlines()[-1], (command, code, text)
-        assert not any(wrong in text for wrong in ("Check --endpoints", "invalid json", "has no leader")), text
+        assert not any(wrong in text for wrong in ("Check --endpoints", "v2 API", "has no leader")), text
 
 
 def etcdctl(url, *words):
@@ -62,6 +62,28 @@ def test_too_many_connections():
     with Mock(lambda request: request.wfile.write(refusal)) as crowded:
         check_advice(crowded.url, "--max-connections")
         assert "has no leader" in etcdctl(crowded.url, "get", "/k")
+
+
+def test_the_peer_port():
+    with Member() as m:
+        for command in "get /k", "set /k v", "member list", "user list", "history /k", "export":
+            code, text = copse("--endpoints", m.peer, *command.split())
+            assert code != 0 and text.splitlines()[-1].startswith("Give the client port"), (command, text)
+        assert "it may be a peer port" in copse("--endpoints", m.peer, "pull", "/k", m.dir + "/file")[1]
+
+
+def test_an_index_that_does_not_exist_yet():
+    with Member() as m:
+        m.ctl("history", "--keep", "1d", "/")
+        latest = m.put("/k", "v")
+
+        def says(command, wanted):
+            done = m.ctl("--timeout", "2s", "--total-timeout", "3s", *command.split(), status=None, cwd=m.dir)
+            return done.returncode in (2, 4) and done.stderr.endswith(wanted)
+        # After a stall of this machine, the client may not have heard of the latest index.
+        for command in "get --at 999 /k", "export --at 999", "pull --at 999 /k file":
+            wait_for(lambda command=command: says(command, " index 999 does not exist yet; the latest is %d\n" % latest), command)
+        wait_for(lambda: says("get --min-index 999 /k", "may not exist yet, or the member lags behind.\n"), "--min-index")
 
 
 def test_backup_without_a_file():

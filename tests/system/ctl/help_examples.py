@@ -106,7 +106,7 @@ MEMBERS = {"member remove": 3, "member update": 3}
 
 
 def examples_of(command):
-    block = re.search(r"^EXAMPLES?:\n((?: .*\n)+)", copse("help", *command.split())[1], re.M | re.I)
+    block = re.search(r"^examples?:\n((?: .*\n)+)", copse("help", *command.split())[1], re.M)
     return re.split(r"^ +(?=copse )", block[1], flags=re.M)[1:] if block else []
 
 
@@ -170,7 +170,7 @@ def case_of(command):
 def test_every_command_has_a_scene():
     commands = {"serve"}
     for name in re.findall(r"^  (?!copse )([a-z-]+)", copse("help")[1], re.M):
-        subcommands = re.findall(r"^   ([a-z]+)", copse("help", name)[1].partition("\nCOMMANDS:\n")[2], re.M)
+        subcommands = re.findall(r"^  ([a-z]+)", copse("help", name)[1].partition("\ncommands:\n")[2], re.M)
         commands.update([name + " " + sub for sub in subcommands] or [name])
     unmatched = commands ^ {command for command, scene in SCENES.items() if len(scene) > 1}
     assert not unmatched, "each needs a line in the help, an example, and a row in SCENES: %s" % sorted(unmatched)
@@ -183,7 +183,7 @@ def test_deprecated_options_come_last():
 def test_the_help_ends_after_the_commands_and_points_to_the_options():
     text = copse("help")[1]
     assert text.splitlines()[-1].startswith("  restore ") and "copse help options" in text, text
-    assert "--endpoints urls" in copse("help", "options")[1]
+    assert "--endpoints URLS" in copse("help", "options")[1]
 
 
 if __name__ == "__main__":

@@ -101,7 +101,7 @@ def test_a_time_limit_ends_an_endless_list():
             while True:
                 send(b" " * 65536)
     status, _, errors = listing(script, options=["--total-timeout", "3s"])
-    assert status == 4 and b"deadline exceeded" in errors, errors
+    assert status == 4 and b"timed out" in errors, errors
 
 
 def test_a_slow_reader_does_not_hold_the_server_up():

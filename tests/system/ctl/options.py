@@ -5,7 +5,6 @@ $COPSE, or src/copse, the sources are in $TOP_SRCDIR."""
 import os
 import re
 import shutil
-import subprocess
 import sys
 import tempfile
 
@@ -31,18 +30,17 @@ class Help:
 
     def __init__(self, client):
         self.client = client
-        self.options = {"": self.found(self.ask("help"), "GLOBAL OPTIONS")}
+        self.options = {"": options_in(self.ask("help"))}
         self.names = [c for c in self.listed(self.ask("help")) if c != "help"]
         self.groups = {}
         for name in self.names:
-            text = self.ask("help", name)
             subs = self.listed(self.ask(name, "--help"))
             if not subs:
-                self.options[name] = self.found(text, "[A-Z ]+")  # the options can be in groups
+                self.options[name] = options_in(self.ask("help", name))
                 continue
             self.groups[name] = subs
             for sub in subs:
-                self.options["%s %s" % (name, sub)] = self.found(self.ask(name, sub, "--help"), "OPTIONS")
+                self.options["%s %s" % (name, sub)] = options_in(self.ask(name, sub, "--help"))
 
     def ask(self, *words):
         done = forks.run([self.client] + list(words))
@@ -54,11 +52,14 @@ class Help:
         part = re.search(r"^COMMANDS:\n((?:   .*\n)+)", text, re.M)
         return re.findall(r"^   ([a-z][a-z-]*)", part.group(1), re.M) if part else []
 
-    @staticmethod
-    def found(text, heading):
-        parts = re.findall(r"^(?!DESCRIPTION)%s:\n((?:   .*\n)+)" % heading, text, re.M)
-        rows = re.findall(r"^   (-.*?)(?:  |$)", "".join(parts), re.M)
-        return spelled(name for row in rows for name in re.findall(r"(?:^|, )(--?[A-Za-z0-9-]+)", row))
+
+def spellings(text):
+    """The left column of each row of options, such as `--output, -o FORMAT`, in the layout of copse or of etcdctl."""
+    return re.findall(r"^   ?(-\S+(?: \S+)*)  +\S", text, re.M)
+
+
+def options_in(text):
+    return spelled(name for row in spellings(text) for name in re.findall(r"(?:^|, )(--?[A-Za-z0-9-]+)", row))
 
 
 def items(text):
@@ -117,16 +118,20 @@ def usage_status(command):
 
 def misuse(count, told):
     """Every command explains itself, and names a wrong option or one that lacks its value. Both names of the program do."""
-    for program in COPSE, told.client:
+    for program, unknown, lacking in ((COPSE, "unknown option --%s", "--%s needs a value"),
+                                      (told.client, "not defined: -%s", "needs an argument: -%s")):
+        valued = 0
         for command in set(told.options) - {""}:
             def ask(*words):
                 return forks.run([program, *command.split(), *words], dict(os.environ, COPSE_ENDPOINTS=DEAD))
             what, shown = "%s %s " % (os.path.basename(program), command), ask("--help")
             count.same(what + "--help", [0, True, ""], [shown.returncode, what + "- " in shown.stdout, shown.stderr])
-            needs_value = re.findall(r"^   -(-[a-z0-9-]+) \S.*  ", shown.stdout, re.M)
-            for option, complaint in [("-bogus", "not defined"), *((name, "needs an argument") for name in needs_value)]:
-                got = ask("-" + option)
-                count.same(what + "-" + option, [usage_status(command), True], [got.returncode, "%s: %s" % (complaint, option) in got.stderr])
+            needs_value = [re.match(r"--([a-z0-9-]+)", row)[1] for row in spellings(shown.stdout) if re.search(r" [^-]\S*$", row)]
+            valued += len(needs_value)
+            for option, complaint in [("bogus", unknown), *((name, lacking) for name in needs_value)]:
+                got = ask("--" + option)
+                count.same(what + "--" + option, [usage_status(command), True], [got.returncode, complaint % option in got.stderr])
+        assert valued > 100, "the help of %s is not understood" % program
 
 
 def misspell(count, told):
@@ -154,8 +159,6 @@ def main():
             print("the help is not understood: %r" % told.options)
             return 1
         compare(count, told)
-        general = subprocess.run([COPSE, "help", "options"], capture_output=True, text=True, check=True).stdout.partition("\n")[2]
-        count.same("copse help options", sorted(told.options[""]), sorted(told.found("X:\n" + general, "X")))
         misuse(count, told)
         misspell(count, told)
     finally:

@@ -139,7 +139,7 @@ def test_only_endpoint_once():
         link.await_watches(1)
         link.cut()
         got = client.finish()
-        if got[:2] != (4, b"") or not got[2].startswith(b"Error:  client: etcd cluster is unavailable"):
+        if got[:2] != (4, b"") or not got[2].startswith(b"Error:  the cluster is unavailable"):
             raise Failure("seen: %r" % (got,))
 
 

@@ -154,7 +154,7 @@ def test_input_has_a_limit(m):
     m.ctl("user", "add", "--generate", "ann")
     m.ctl("-u", "ann", "ls", input="x" * 4096 + "\n")
     too_long = "the password on standard input is longer than 4096 bytes\n"
-    assert m.ctl("-u", "ann", "ls", input="x" * 4097 + "\n", status=1).stderr == too_long
+    assert m.ctl("-u", "ann", "ls", input="x" * 4097 + "\n", status=1).stderr == "Error:  " + too_long
     for words, status, error in ("set /large", 4, refusal), ("user add bob", 1, too_long), ("user passwd ann", 1, too_long):
         with tempfile.TemporaryFile(buffering=0) as zeros:
             zeros.truncate(32 << 20)

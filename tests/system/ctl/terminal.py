@@ -10,7 +10,7 @@ from lib.harness import Skipped, check_names
 from system.ctl.replay import DEAD
 
 WORDS = [os.environ["COPSE"], "--endpoints", DEAD, "-u", "someone", "get", "/k"]
-REFUSED = b"connect: connection refused"
+REFUSED = b": connection refused"
 
 # name, what is typed at the prompt, exit status, what must be shown behind the prompt
 ROWS = [

@@ -1,4 +1,5 @@
 /* The layout of help texts. */
+#include "commands/etcdctl_layout.h"
 #include "commands/help.h"
 #include "test.h"
 
@@ -14,7 +15,7 @@ TEST(of_command_with_options)
 {
     struct buf text = {0};
 
-    help_command(&text, "etcdctl", NULL, find("ls"));
+    etcdctl_layout_command(&text, NULL, find("ls"));
     ck_assert_str_eq(
         buf_cstr(&text),
         "NAME:\n   etcdctl ls - retrieve a directory\n\n"
@@ -37,7 +38,7 @@ TEST(with_example_and_groups)
     static const struct opt_def defs[] = {
         {.name = "report", .kind = OPT_BOOL, .text = "one"},
         {.name = "port", .kind = OPT_BOOL, .text = "two"},
-        {.name = "at", .kind = OPT_BOOL, .text = "three"},
+        {.name = "at", .kind = OPT_INT, .text = "of <key>", .fallback = "3"},
     };
     static const struct option_group groups[] = {{"A", "at report"}, {"B", "absent"}, {0}};
     const struct ctl_command c = {
@@ -45,11 +46,14 @@ TEST(with_example_and_groups)
     struct buf text = {0};
 
     help_command(&text, "copse", NULL, &c);
-    ck_assert_str_eq(buf_cstr(&text), "NAME:\n   copse go - text\n\n"
-                                      "USAGE:\n   copse go [command options] <key>\n\n"
-                                      "EXAMPLE:\n   copse go /a\n\n"
-                                      "OPTIONS:\n   --port  two\n\n"
-                                      "A:\n   --report  one\n   --at      three\n   \n");
+    ck_assert_str_eq(
+        buf_cstr(&text),
+        "copse go - text\n\n"
+        "usage: copse go [options] KEY\n\n"
+        "example:\n  copse go /a\n\n"
+        "options:\n  --port      two\n\n"
+        "a:\n  --report    one\n  --at VALUE  of KEY (default 3)\n\n"
+        "`copse help options` lists the options for connecting, such as --endpoints.\n");
     buf_fini(&text);
 }
 
@@ -58,7 +62,7 @@ TEST(of_command_without_options)
     struct buf text = {0};
     const struct ctl_command *user = find("user");
 
-    help_command(&text, "etcdctl", user, commands_find(user, "list"));
+    etcdctl_layout_command(&text, user, commands_find(user, "list"));
     ck_assert_str_eq(buf_cstr(&text), "NAME:\n   etcdctl user list - list all current users\n\n"
                                       "USAGE:\n   etcdctl user list  \n");
     buf_fini(&text);
@@ -68,7 +72,7 @@ TEST(of_group)
 {
     struct buf text = {0};
 
-    help_group(&text, "etcdctl", find("auth"), false);
+    etcdctl_layout_group(&text, find("auth"), false);
     ck_assert_str_eq(buf_cstr(&text),
                      "NAME:\n   etcdctl auth - turn accounts on or off\n\n"
                      "USAGE:\n   etcdctl auth command [command options] [arguments...]\n\n"

@@ -1,7 +1,10 @@
 /* Entries of an endpoint list, well and badly written. */
 #include "base/err.h"
 #include "client/common/endpoints.h"
+#include "etcd_voice.h"
 #include "test.h"
+
+TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
 
 static const struct {
     const char *entry, *text, *root, *path, *why;

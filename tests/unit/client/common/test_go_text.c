@@ -1,9 +1,12 @@
 /* Go's %q, integers and durations. */
-#include "base/duration.h"
 #include "base/check.h"
+#include "base/duration.h"
 #include "base/text_quote.h"
 #include "client/common/opts.h"
+#include "etcd_voice.h"
 #include "test.h"
+
+TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
 
 static const struct {
     struct span bytes;

@@ -2,9 +2,12 @@
  * `rm` and `set`. */
 #include "base/err.h"
 #include "client/common/opts.h"
+#include "etcd_voice.h"
 #include "test.h"
 
 #include <string.h>
+
+TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
 
 #define WORDS 8
 

@@ -2,7 +2,10 @@
 #include "base/err.h"
 #include "client/common/print.h"
 #include "client/tree/listed_names.h"
+#include "etcd_voice.h"
 #include "test.h"
+
+TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
 
 #define SET                                                                                        \
     "{\"action\":\"set\",\"node\":{\"key\":\"/"                                                    \

@@ -2,12 +2,15 @@
  * are for these tests only. */
 #include "base/err.h"
 #include "client/httpc/tls_files.h"
+#include "etcd_voice.h"
 #include "test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
 
 #define CERTIFICATE                                                                                \
     "-----BEGIN CERTIFICATE-----\n"                                                                \

@@ -1,0 +1,205 @@
+#include "commands/help.h"
+
+#include "base/num.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define TITLE "copse serves the etcd v2 API, is its client, and delivers configuration.\n"
+
+/* ---- the texts of the tables, which are written for the layout of etcdctl ---- */
+
+/* Appends "<name> <peerURL>" as "NAME PEER-URL". */
+static void add_names(struct buf *out, struct span names)
+{
+    for (size_t i = 0; i < names.len; i++) {
+        unsigned char c = (unsigned char)names.ptr[i];
+
+        if (i > 0 && isupper(c) && islower((unsigned char)names.ptr[i - 1]))
+            buf_char(out, '-');
+        if (c != '<' && c != '>')
+            buf_char(out, (char)toupper(c));
+    }
+}
+
+/* Appends TEXT without its indentation, and with KEY for <key>. */
+static void add_text(struct buf *out, const char *text)
+{
+    while (*text != '\0') {
+        size_t bytes = text[0] == '<' ? strcspn(text, "> ") + 1 : 1;
+
+        if (bytes > 1 && text[bytes - 1] == '>') {
+            add_names(out, span_make(text, bytes));
+        } else {
+            buf_char(out, *text);
+            bytes = span_starts(span_of(text), SPAN("\n   ")) ? 4 : 1;
+        }
+        text += bytes;
+    }
+}
+
+/* ---- options ---- */
+
+/* "  --output, -o FORMAT" */
+static void add_spelling(struct buf *out, const struct opt_def *def)
+{
+    buf_printf(out, "  %s%s", def->name[1] != '\0' ? "--" : "-", def->name);
+    if (def->alias != NULL)
+        buf_printf(out, ", %s%s", def->alias[1] != '\0' ? "--" : "-", def->alias);
+    if (def->kind != OPT_BOOL) {
+        buf_char(out, ' ');
+        add_names(out, span_of(def->value_name != NULL ? def->value_name : "value"));
+    }
+}
+
+static size_t widest_spelling(const struct opt_def *defs, size_t count)
+{
+    struct buf spelling = {0};
+    size_t width = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        buf_clear(&spelling);
+        add_spelling(&spelling, &defs[i]);
+        width = num_max(width, spelling.len);
+    }
+    buf_fini(&spelling);
+    return width;
+}
+
+static void add_option(struct buf *out, const struct opt_def *def, size_t width)
+{
+    size_t end = out->len + width;
+
+    add_spelling(out, def);
+    buf_printf(out, "%*s  ", (int)num_excess(end, out->len), "");
+    add_text(out, def->text);
+    if (def->fallback != NULL)
+        buf_printf(out, " (default %s)", def->fallback);
+    buf_char(out, '\n');
+}
+
+/* GROUP is NULL for the options that no group names. */
+static void add_option_group(struct buf *out, const struct ctl_command *c,
+                             const struct option_group *group)
+{
+    size_t width = widest_spelling(c->defs, c->defs_count), count = 0;
+
+    for (const struct opt_def *def = c->defs; def < c->defs + c->defs_count; def++) {
+        if (def->text == NULL || commands_option_group(c, def) != group)
+            continue;
+        if (count++ == 0) {
+            buf_char(out, '\n');
+            for (const char *at = group != NULL ? group->heading : "options"; *at != '\0'; at++)
+                buf_char(out, (char)tolower((unsigned char)*at));
+            buf_lit(out, ":\n");
+        }
+        add_option(out, def, width);
+    }
+}
+
+void help_options(struct buf *out)
+{
+    size_t width = widest_spelling(commands_options, commands_options_count);
+
+    buf_lit(out, "options to talk to a member, after or before the command:\n");
+    for (size_t i = 0; i < commands_options_count; i++) {
+        if (i == commands_options_count - COMMANDS_DEPRECATED_OPTIONS) {
+            add_option(out, &help_option, width);
+            add_option(out, &version_option, width);
+        }
+        add_option(out, &commands_options[i], width);
+    }
+}
+
+/* ---- commands ---- */
+
+static void add_full_name(struct buf *out, const char *program, const struct ctl_command *group,
+                          const struct ctl_command *c)
+{
+    buf_printf(out, "%s %s%s%s", program, group != NULL ? group->name : "",
+               group != NULL ? " " : "", c->name);
+}
+
+void help_usage(struct buf *out, const char *program, const struct ctl_command *group,
+                const struct ctl_command *c)
+{
+    const char *arguments = c->subs != NULL ? "command [...]" : c->arguments;
+
+    buf_lit(out, "usage: ");
+    add_full_name(out, program, group, c);
+    if (c->defs_count > 0)
+        buf_lit(out, " [options]");
+    if (arguments[strspn(arguments, " ")] != '\0') {
+        buf_char(out, ' ');
+        add_names(out, span_of(arguments));
+    }
+    buf_char(out, '\n');
+}
+
+void help_command(struct buf *out, const char *program, const struct ctl_command *group,
+                  const struct ctl_command *c)
+{
+    add_full_name(out, program, group, c);
+    buf_printf(out, " - %s\n\n", c->text);
+    help_usage(out, program, group, c);
+    if (c->examples[0] != NULL)
+        buf_printf(out, "\nexample%s:\n", c->examples[1] != NULL ? "s" : "");
+    for (size_t i = 0; i < CP_COUNT(c->examples) && c->examples[i] != NULL; i++)
+        buf_printf(out, "  %s %s\n", program, c->examples[i]);
+    if (c->description != NULL) {
+        buf_char(out, '\n');
+        add_text(out, c->description);
+        buf_char(out, '\n');
+    }
+    if (c->subs != NULL)
+        buf_lit(out, "\ncommands:\n");
+    for (const struct ctl_command *sub = c->subs; sub != NULL && sub->name != NULL; sub++)
+        buf_printf(out, "  %-7s  %s\n", sub->name, sub->text);
+    if (c->defs_count > 0)
+        add_option_group(out, c, NULL);
+    for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++)
+        add_option_group(out, c, g);
+    if (!c->is_offline && !c->needs_no_server)
+        buf_printf(out,
+                   "\n`%s help options` lists the options for connecting, such as --endpoints.\n",
+                   program);
+}
+
+/* ---- the program ---- */
+
+void help_short(struct buf *out)
+{
+    const struct ctl_command *c;
+
+    buf_lit(out, TITLE "\nexamples:\n"
+                       "  copse serve             start a server on 127.0.0.1:2379\n"
+                       "  copse set /app/port 80  store a value\n"
+                       "  copse get /app/port     print it\n");
+    for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
+        if (commands_heading(c) != NULL)
+            buf_printf(out, "\ncommands that %s:\n ", commands_heading(c));
+        buf_printf(out, " %s", c->name);
+    }
+    buf_lit(out,
+            "\n\n`copse help` describes the commands, and `copse help COMMAND` their options.\n");
+}
+
+void help_program(struct buf *out)
+{
+    const struct ctl_command *c;
+
+    buf_lit(
+        out, TITLE
+        "\nusage: copse [serve] [flags]          start a member; copse help serve lists the flags\n"
+        "       copse [options] COMMAND [...]  talk to a member\n"
+        "       copse COMMAND [...] DIR        work on a data directory, without a server\n"
+        "       copse help COMMAND             show a command's options, with examples\n"
+        "       copse help options             show the options for connecting, such as "
+        "--endpoints\n"
+        "       copse version\n");
+    for (size_t i = 0; (c = commands_at(NULL, i)) != NULL; i++) {
+        if (commands_heading(c) != NULL)
+            buf_printf(out, "\ncommands that %s:\n", commands_heading(c));
+        buf_printf(out, "  %-14s  %s\n", c->name, c->text);
+    }
+}
