@@ -22,7 +22,7 @@ static const char *near_option(const struct opt_def *defs, size_t count, const c
     for (size_t i = 0; i < count; i++) {
         unsigned distance = spelling_distance(name, span_of(defs[i].name));
 
-        if (distance < least) {
+        if (distance < least && defs[i].text != NULL) {
             least = distance;
             nearest = defs[i].name;
         }

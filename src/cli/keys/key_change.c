@@ -124,6 +124,7 @@ static int accept_directory(struct session *s, const char *key, struct event_rep
     return ERR_NET;
 }
 
+/* OUT stays as it is if --force has accepted a missing key. */
 static enum exit_status send_change(struct session *s, const struct opts *o,
                                     const struct key_change *c, const char *key, struct span value,
                                     struct event_reply *out)
@@ -136,6 +137,8 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
 
     if (opts_flag(o, "parents") && (f.code == V2_NODE_EXIST || f.code == V2_ROOT_READ_ONLY))
         rc = accept_directory(s, key, out, &f);
+    if (opts_flag(o, "force") && fail_is_missing(&f))
+        rc = 0;
     if (f.code == V2_NOT_FILE && does(c, "set") && c->is_dir && opts_int(o, "ttl") > 0 &&
         !session_is_etcdctl(s))
         status = send_change(s, o, &(struct key_change){"update", .is_dir = true}, key, value, out);
@@ -194,7 +197,7 @@ enum exit_status key_change_run(struct session *s, const struct opts *o)
     const struct key_change *c = change_of_command(s);
     const char *key;
     struct buf value = {0};
-    struct event_reply e;
+    struct event_reply e = {0};
     bool refreshes = opts_flag(o, "refresh");
 
     if (refreshes && (o->args_count > 1 || opts_int(o, "ttl") <= 0))
@@ -213,7 +216,7 @@ enum exit_status key_change_run(struct session *s, const struct opts *o)
     if (status == EXIT_FINE)
         status = send_change(s, o, c, key, buf_as_span(&value), &e);
     buf_fini(&value);
-    if (status != EXIT_FINE)
+    if (status != EXIT_FINE || e.node == NULL)
         return status;
     if (c->has_value || strcmp(s->output, "simple") != 0 ||
         (does(c, "delete") && !node_is_dir(e.node)))

@@ -67,6 +67,26 @@ static bool is_utf8(const struct opts *o, const char *key, struct span value)
     return all;
 }
 
+/* A condition on a missing key is false, while the key API says that the key is missing. If that is
+ * why F has failed, and the fence holds, this replaces F by that error. It cannot remove anything.
+ */
+static void tell_missing_key(struct session *s, const char *key, struct fail *f)
+{
+    struct event_reply none = {0};
+    struct fail missing = {0};
+
+    if (transaction_send_one(s, json_pack("{s:s, s:b}", "key", key, "exists", false),
+                             json_pack("{s:s, s:s}", "action", "delete", "key", key), &none,
+                             &missing) != 0 &&
+        fail_is_missing(&missing)) {
+        fail_fini(f);
+        *f = missing;
+    } else {
+        fail_fini(&missing);
+    }
+    event_reply_fini(&none);
+}
+
 int key_transaction_send(struct session *s, const struct opts *o, const struct key_change *c,
                          const char *key, struct span value, struct event_reply *out,
                          struct fail *f)
@@ -95,6 +115,8 @@ int key_transaction_send(struct session *s, const struct opts *o, const struct k
     json_t *op = operation(c, o, buf_cstr(&path), value, test != NULL);
     int rc = transaction_send_one(s, test, op, out, f);
 
+    if (opts_flag(o, "force") && reply_names_condition(f, buf_as_span(&path)))
+        tell_missing_key(s, buf_cstr(&path), f);
     buf_fini(&path);
     return rc;
 }

@@ -40,17 +40,44 @@ def test_setdir_updates_a_ttl(m):
     assert "102: " in m.ctl("setdir", "/dir", status=4).stderr and "102: " in etcdctl(m, "setdir", "--ttl", "600", "/dir").stderr
 
 
+def test_rm_force_accepts_only_a_missing_key(m):
+    m.put("/force/dir/k", "v")
+    held = {"COPSE_FENCE": "/force/lock@%d" % m.put("/force/lock")}
+    for variables in {}, held:
+        for line in "-f /force/no", "/force/no --force", "-f /force/dir/k/below", "-o json -rf /force/no", "-f --with-value x /force/no":
+            done = m.ctl("rm", *line.split(), env=environment(**variables))
+            assert done.stdout + done.stderr == "", done
+        for line, code in ("-f /force/dir", 102), ("-f --dir /force/dir", 108), ("-f --with-value x /force/dir/k", 101), ("-rf /", 107):
+            assert "Error:  %d: " % code in m.ctl("rm", *line.split(), status=4, env=environment(**variables)).stderr
+    for line in "-f /force/no", "-f --with-value x /force/no":
+        assert "101: " in m.ctl("rm", *line.split(), status=4, env=environment(COPSE_FENCE="/force/lock@1")).stderr
+    assert "connection refused" in m.ctl("--endpoints", free_url(), "rm", "-f", "/force/no", status=4).stderr
+    with Member() as closed:
+        closed.ctl("user", "add", "root:pw")
+        closed.ctl("auth", "enable")
+        assert "110: " in closed.ctl("-u", "root:wrong", "rm", "-f", "/no", status=4).stderr
+    for line in "rm -rr /force", "rm -rfv /force", "ls -rl":
+        assert "unknown option" in m.ctl(*line.split(), status=1).stderr
+    for option in "-f", "--force", "-rf", "-fr":
+        assert etcdctl(m, "rm", option, "/force/dir/k").returncode == etcdctl(m, "rm", "/force/dir/k", option).returncode == 1
+    assert m.ctl("rm", "-f", "/force/dir/k").stdout == "PrevNode.Value: v\n"
+    for option, variables in ("-rf", {}), ("-fr", held):
+        m.put("/force/dir/k", "v")
+        m.ctl("rm", option, "/force/dir", env=environment(**variables))
+        m.ctl("ls", "/force/dir", status=4)
+
+
 def test_an_unknown_option_gets_a_suggestion(m):
     for words, first, command in (
-            ("get --qourum /k", "flag provided but not defined: -qourum; did you mean --quorum?", "get "),
-            ("rm /k --recursiv", "--recursiv is no option of this command; did you mean --recursive?", "rm "),
-            ("user add --generat=true x", "flag provided but not defined: -generat; did you mean --generate?", "user add "),
-            ("get --no-snyc /k", "flag provided but not defined: -no-snyc; did you mean --no-sync?", "get "),
-            ("--endpionts x get /k", "flag provided but not defined: -endpionts; did you mean --endpoints?", ""),
-            ("get --bogus /k", "flag provided but not defined: -bogus", "get ")):
+            ("get --qourum /k", "unknown option --qourum; did you mean --quorum?", "get "),
+            ("rm /k --recursiv", "unknown option --recursiv; did you mean --recursive?", "rm "),
+            ("user add --generat=true x", "unknown option --generat; did you mean --generate?", "user add "),
+            ("get --no-snyc /k", "unknown option --no-snyc; did you mean --no-sync?", "get "),
+            ("--endpionts x get /k", "unknown option --endpionts; did you mean --endpoints?", ""),
+            ("get --bogus /k", "unknown option --bogus", "get ")):
         done = m.ctl(*words.split(), status=1)
         topic = command + "--help" if command else "help options"
-        assert (done.stdout, done.stderr) == ("", "%s\n`copse %s` lists the options.\n" % (first, topic)), done
+        assert (done.stdout, done.stderr) == ("", "Error:  %s\n`copse %s` lists the options.\n" % (first, topic)), done
 
 
 def test_the_output_format_may_follow_the_command(m):

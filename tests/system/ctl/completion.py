@@ -27,6 +27,7 @@ copse role grant --readw|rite
 copse backup --backup-w|al-dir
 copse serve --data-d|ir
 copse rm --dir --di|
+copse rm --f|orce
 copse push --exclude a --excl|ude
 copse --output e|xtended
 copse --output=e|xtended

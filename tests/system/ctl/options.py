@@ -13,6 +13,7 @@ from system.ctl.replay import DEAD, forks
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 SOURCE = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 PAGES = ("copse-keys", "copse-watch", "copse-lock", "copse-members", "copse-auth", "copse-storage", "copse-config", "copse-history")
+ONLY_COPSE = {"rm": {"force", "f"}}
 
 
 def read(*path):
@@ -103,6 +104,9 @@ def compare(count, told):
     manuals = of_manuals()
     count.same("man page: commands with options", sorted(told.options), sorted(manuals))
     for command, want in told.options.items():
+        want = want | ONLY_COPSE.get(command, set())
+        count.same("copse help: options of %r" % command, sorted(want),
+                   sorted(options_in(forks.run([COPSE, "help", *(command or "options").split()]).stdout)))
         count.same("man page: options of %r" % command, sorted(want), sorted(manuals.get(command, set())))
         count.same("completion: options of %r" % command, sorted(want), sorted(spelled(offered(*command.split(), "-"))))
     count.same("completion: commands", sorted({*told.names, "serve", "help"}), sorted(offered("")))
