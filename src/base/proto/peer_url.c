@@ -2,6 +2,7 @@
 
 #include "base/hex.h"
 #include "base/text_quote.h"
+#include "base/voice.h"
 
 #include <ctype.h>
 
@@ -10,6 +11,7 @@ enum part { PART_USER, PART_HOST, PART_ZONE, PART_PATH }; /* what may stand, or 
 struct check {
     struct span text; /* what Go's messages quote */
     struct buf *why;
+    bool is_plain;
 };
 
 struct parts {
@@ -43,6 +45,11 @@ static struct span head_of(struct span s, size_t n)
 /* False: `parse "URL": BEFORE"WHAT"AFTER`; WHAT may be missing. */
 static bool fail(const struct check *c, const char *before, struct span what, const char *after)
 {
+    if (c->is_plain) {
+        text_quote(c->why, c->text);
+        buf_lit(c->why, " is not a valid URL");
+        return false;
+    }
     buf_lit(c->why, "parse ");
     text_quote(c->why, c->text);
     buf_printf(c->why, ": %s", before);
@@ -220,12 +227,12 @@ struct span peer_url_trim(struct span s)
     return s;
 }
 
-bool peer_url_check(struct span s, struct buf *why)
+static bool check_url(struct span s, bool is_plain, struct buf *why)
 {
     static const char *const schemes[] = {"http", "https", "unix", "unixs"};
     struct span url = peer_url_trim(s);
     size_t hash = first_of(url, '#');
-    struct check c = {.text = head_of(url, hash), .why = why};
+    struct check c = {.text = head_of(url, hash), .why = why, .is_plain = is_plain};
     struct parts parts = {.opaque = false};
     if (!parse(&c, &parts))
         return false;
@@ -242,6 +249,26 @@ bool peer_url_check(struct span s, struct buf *why)
     if (parts.path.len > 0)
         return refuse(&c, url, "URL must not contain a path");
     return true;
+}
+
+bool peer_url_check(struct span s, struct buf *why)
+{
+    return check_url(s, false, why);
+}
+
+bool peer_url_lacks_scheme(struct span s)
+{
+    return s.len > 0 && memmem(s.ptr, s.len, "://", 3) == NULL;
+}
+
+bool peer_url_check_typed(struct span s, struct buf *why)
+{
+    struct span url = peer_url_trim(s);
+    bool is_plain = voice_get() == VOICE_PLAIN;
+    if (!is_plain || !peer_url_lacks_scheme(url))
+        return check_url(url, is_plain, why);
+    buf_printf(why, "%.*s needs http:// or https:// in front", (int)url.len, url.ptr);
+    return false;
 }
 
 struct peer_url peer_url_split(struct span url)

@@ -10,6 +10,10 @@
 struct span peer_url_trim(struct span s);
 /* True when S, trimmed, is a URL for peers; else false, and etcd's words are appended to WHY. */
 bool peer_url_check(struct span s, struct buf *why);
+/* The same for a URL that the user has typed: the plain voice leaves out the words of Go's parser. */
+bool peer_url_check_typed(struct span s, struct buf *why);
+/* Whether S is not empty and has no "://", as in HOST:PORT. */
+bool peer_url_lacks_scheme(struct span s);
 
 struct peer_url {
     struct span scheme, path;

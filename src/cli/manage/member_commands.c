@@ -6,6 +6,7 @@
 #include "base/proto/member_address.h"
 #include "base/proto/peer_url.h"
 #include "base/text_quote.h"
+#include "base/voice.h"
 #include "cli/manage/commands.h"
 #include "client/common/members.h"
 #include "client/common/reply.h"
@@ -67,6 +68,23 @@ static int compare_spans(const void *a, const void *b)
     return span_cmp(*(const struct span *)a, *(const struct span *)b);
 }
 
+/* The example is the user's own HOST:PORT, if only the scheme is missing. */
+static int check_url(struct span url, struct buf *why)
+{
+    struct buf example = {0}, ignored = {0};
+
+    if (peer_url_check_typed(url, why))
+        return 0;
+    buf_printf(&example, "http://%.*s", (int)url.len, url.ptr);
+    if (voice_get() == VOICE_PLAIN)
+        buf_printf(why, ". Give the member's peer URL, such as %s",
+                   peer_url_check(buf_as_span(&example), &ignored) ? buf_cstr(&example)
+                                                                   : "http://HOST:2380");
+    buf_fini(&example);
+    buf_fini(&ignored);
+    return ERR_USAGE;
+}
+
 /* Appends the URLs of LIST, which are COUNT, as a sorted JSON array. */
 static int add_urls(struct buf *out, const char *list, size_t count, struct buf *why)
 {
@@ -77,7 +95,7 @@ static int add_urls(struct buf *out, const char *list, size_t count, struct buf 
         size_t n = count == 1 ? strlen(list) : strcspn(list, ",");
 
         urls[i] = peer_url_trim((struct span){list, n});
-        rc = peer_url_check(urls[i], why) ? 0 : ERR_USAGE;
+        rc = check_url(urls[i], why);
         list += list[n] == ',' ? n + 1 : n;
     }
     if (rc == 0) {
@@ -206,9 +224,8 @@ static void show_short_form(const json_t *members, const char *id, const char *n
     add_flag(&line, "name", name);
     add_flag(&line, "address", buf_cstr(&address));
     add_flag(&line, "join", buf_cstr(&join));
-    fprintf(stderr, "\nInstead of these variables, the new host can use%s:\n  copse serve%s\n",
-            span_eq(own.scheme, SPAN("https")) ? " this, with the flags for its certificates"
-                                               : " this",
+    fprintf(stderr, "\nYou need none of these variables. On the new host, run this%s:\n  copse serve%s\n",
+            span_eq(own.scheme, SPAN("https")) ? ", with the flags for its certificates" : "",
             buf_cstr(&line));
     buf_fini(&address);
     buf_fini(&join);

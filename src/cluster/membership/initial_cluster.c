@@ -27,7 +27,7 @@ static int take_item(struct span text, struct item *out, const char *flag, struc
     out->name = peer_url_trim(span_cut(&out->url, '='));
     out->url = peer_url_trim(out->url);
     int rv = 0;
-    if (!peer_url_check(out->url, &why))
+    if (!peer_url_check_typed(out->url, &why))
         rv = err_set(e, ERR_USAGE, "--%s: %.*s: %s; write NAME=http://HOST:PORT,...", flag,
                      (int)text.len, text.ptr, buf_cstr(&why));
     buf_fini(&why);

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/spelling.h"
+#include "base/voice.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -175,12 +176,19 @@ static int read_env(struct options *o, enum option_source source, struct err *e)
     return rv;
 }
 
-static int unknown_flag(struct span flag, struct err *e)
+static int unknown_flag(const struct flags *f, struct err *e)
 {
+    static const char *const for_address[] = {"port", "host", "bind", "listen"};
     char hint[OPTIONS_HINT_BYTES];
-    options_hint(hint, flag, "--");
-    return err_set(e, ERR_USAGE, "flag provided but not defined: -%.*s%s", (int)flag.len, flag.ptr,
-                   hint[0] != '\0' ? hint : "; copse serve --help lists the flags");
+    options_hint(hint, f->name, "--");
+    const char *advice = hint[0] != '\0' ? hint : "; copse serve --help lists the flags";
+    if (voice_get() == VOICE_ETCD)
+        return err_set(e, ERR_USAGE, "flag provided but not defined: -%.*s%s", (int)f->name.len,
+                       f->name.ptr, advice);
+    for (size_t i = 0; i < CP_COUNT(for_address); i++)
+        if (span_eq(f->name, span_of(for_address[i])))
+            advice = "; did you mean --address HOST:PORT?";
+    return err_set(e, ERR_USAGE, "unknown flag %.*s%s", (int)strcspn(f->word, "="), f->word, advice);
 }
 
 /* Both one dash and two, "--f=v" and "--f v"; a bool takes a value only with "=". */
@@ -192,9 +200,10 @@ static int read_flags(struct options *o, int argc, char **argv, struct err *e)
                            "'%s' is not a valid flag; copse help lists flags and commands", f.word);
         const struct option_def *d = options_find(f.name);
         if (d == NULL)
-            return unknown_flag(f.name, e);
+            return unknown_flag(&f, e);
         if (d->type != OPTION_BOOL && !flags_take_value(&f))
-            return err_set(e, ERR_USAGE, "flag needs an argument: -%s", d->flag);
+            return err_set(e, ERR_USAGE, VOICE("--%s needs a value", "flag needs an argument: -%s"),
+                           d->flag);
         char spoken[OPTIONS_VARIABLE_BYTES];
         snprintf(spoken, sizeof(spoken), "--%s", d->flag);
         int rv = options_set(o, d, f.value != NULL ? f.value : "true", FROM_FLAG, spoken, e);

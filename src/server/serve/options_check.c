@@ -8,6 +8,7 @@
 #include "base/num.h"
 #include "base/proto/limits.h"
 #include "base/proto/peer_url.h"
+#include "base/voice.h"
 #include "data/auth/secret.h"
 
 #include <inttypes.h>
@@ -46,6 +47,9 @@ static int add_url(struct url_list *list, struct span url, const char *flag, str
     bool tls = span_eq(parts.scheme, SPAN("https"));
     if (list->n == OPTIONS_URLS)
         return err_set(e, ERR_USAGE, "--%s: more than %d URLs", flag, OPTIONS_URLS);
+    if (voice_get() == VOICE_PLAIN && peer_url_lacks_scheme(url))
+        return err_set(e, ERR_USAGE, "--%s: %.*s needs http:// or https:// in front", flag,
+                       (int)url.len, url.ptr);
     if (!tls && !span_eq(parts.scheme, SPAN("http")))
         return err_set(e, ERR_USAGE, "--%s: URL scheme must be http or https: %.*s", flag,
                        (int)url.len, url.ptr);
@@ -95,7 +99,7 @@ static int check_advertised(const struct options *o, size_t offset, const struct
 {
     struct buf why = {0};
     for (unsigned i = 0; i < list->n; i++) {
-        if (peer_url_check(list->text[i], &why))
+        if (peer_url_check_typed(list->text[i], &why))
             continue;
         err_set(e, ERR_USAGE, "--%s: %s; write http://HOST:PORT, or http://[ADDRESS]:PORT for IPv6",
                 options_table[options_row(offset)].flag, buf_cstr(&why));
@@ -119,11 +123,15 @@ static int check_times(const struct options *o, struct err *e)
     if ((uint64_t)o->heartbeat_ms * 5 > o->election_ms)
         return err_set(
             e, ERR_USAGE,
-            "--election-timeout[%ums] should be at least as 5 times as --heartbeat-interval[%ums]",
+            VOICE("--election-timeout is %u ms, but must be at least five times "
+                  "--heartbeat-interval, which is %u ms",
+                  "--election-timeout[%ums] should be at least as 5 times as "
+                  "--heartbeat-interval[%ums]"),
             o->election_ms, o->heartbeat_ms);
     if (o->election_ms > ELECTION_MS_MAX)
         return err_set(e, ERR_USAGE,
-                       "--election-timeout[%ums] is too long, and should be set less than %dms",
+                       VOICE("--election-timeout is %u ms, but can be at most %d ms",
+                             "--election-timeout[%ums] is too long, and should be set less than %dms"),
                        o->election_ms, ELECTION_MS_MAX);
     return 0;
 }
@@ -174,9 +182,11 @@ static int check_words(struct options *o, struct err *e)
         return err_set(e, ERR_USAGE, "--idle-timeout must be at least 1");
     if (OPTIONS_GIVEN(o, listen_client_urls) && !OPTIONS_GIVEN(o, advertise_client_urls) &&
         strcmp(o->proxy, "off") == 0)
-        return err_set(
-            e, ERR_USAGE,
-            "--advertise-client-urls is required when --listen-client-urls is set explicitly");
+        return err_set(e, ERR_USAGE,
+                       VOICE("--advertise-client-urls is required with --listen-client-urls, to tell "
+                             "clients where to connect. In place of both, you can give --address HOST",
+                             "--advertise-client-urls is required when --listen-client-urls is set "
+                             "explicitly"));
     if (o->data_dir[0] == '\0') {
         struct buf b = {0};
         buf_printf(&b, "%s.copse", o->name);
@@ -214,8 +224,9 @@ static int check_discovery(struct options *o, struct err *e)
         return 0;
     if (by_url + by_dns + (o->initial_cluster[0] != '\0') > 1)
         return err_set(e, ERR_USAGE,
-                       "multiple discovery or bootstrap flags are set. Choose one of "
-                       "\"initial-cluster\", \"discovery\" or \"discovery-srv\"");
+                       VOICE("give only one of --initial-cluster, --discovery and --discovery-srv",
+                             "multiple discovery or bootstrap flags are set. Choose one of "
+                             "\"initial-cluster\", \"discovery\" or \"discovery-srv\""));
     if (strcmp(o->discovery_fallback, "proxy") != 0 && strcmp(o->discovery_fallback, "exit") != 0)
         return err_set(e, ERR_USAGE,
                        "invalid value \"%s\" for --discovery-fallback: proxy, or exit",

@@ -3,6 +3,7 @@
 #include "server/serve/options_priv.h"
 
 #include "base/log.h"
+#include "base/voice.h"
 #include "net/tls/tls.h"
 
 static bool is_set(const char *s)
@@ -19,10 +20,13 @@ static const struct span *find_url(const struct url_list *list, bool tls)
     return NULL;
 }
 
-static int need_both(const char *cert_file, const char *key_file, struct err *e)
+static int need_both(const char *cert_file, const char *key_file, const char *prefix, struct err *e)
 {
     if (is_set(cert_file) == is_set(key_file))
         return 0;
+    if (voice_get() == VOICE_PLAIN)
+        return err_set(e, ERR_USAGE, "--%scert-file and --%skey-file need each other: give both",
+                       prefix, prefix);
     return err_set(e, ERR_USAGE, "KeyFile and CertFile must both be present[key: %s, cert: %s]",
                    key_file, cert_file);
 }
@@ -45,7 +49,7 @@ static int take_old_name(struct options_tls *t, const char *prefix, struct err *
 static int check_side(const struct options_tls *t, const struct span *url, const char *prefix,
                       const char *crl_flag, struct err *e)
 {
-    int rv = need_both(t->cert_file, t->key_file, e);
+    int rv = need_both(t->cert_file, t->key_file, prefix, e);
     if (rv != 0)
         return rv;
     if (!is_set(t->cert_file) && !t->auto_tls)
@@ -101,7 +105,7 @@ int options_check_tls(struct options *o, struct err *e)
     if (rv == 0)
         rv = take_old_name(&o->peer_tls, "peer-", e);
     if (rv == 0)
-        rv = need_both(o->peer_tls.client_cert_file, o->peer_tls.client_key_file, e);
+        rv = need_both(o->peer_tls.client_cert_file, o->peer_tls.client_key_file, "peer-client-", e);
     if (rv == 0 && peer_url != NULL &&
         check_side(&o->peer_tls, peer_url, "peer-", "peer-crl-file", e) != 0)
         rv = OPTIONS_BLAME(o, listen_peer_urls, e);

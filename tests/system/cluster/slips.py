@@ -13,7 +13,7 @@ import tempfile
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import Skipped, run, wait_for
-from lib.member import Member
+from lib.member import Member, copse
 from lib.mock import Mock
 from lib.own_network import NameServer, own_network
 from system.cluster.join import Host, add, certificates, grow, has_all, port
@@ -137,6 +137,30 @@ def test_a_client_port_in_member_add_is_named():
         assert "%d is the client port of default" % m.port in said and "--address" not in said, said
         m.ctl(*re.search("  copse (member remove .*)", said)[1].split())
         assert len(m.members()) == 1
+
+
+def test_member_add_says_how_to_write_a_peer_url():
+    with Member() as m:
+        for verb, typed, example in (("add", "10.0.0.2:2380", "10.0.0.2:2380"), ("update", "node2:7001", "node2:7001"),
+                                     ("add", "node2", "HOST:2380"), ("add", "http://a b:1", "HOST:2380")):
+            said = m.ctl("member", verb, "default", typed, status=1).stderr
+            assert said.endswith(" such as http://%s\n" % example) and "parse" not in said, said
+        code, text = copse("etcdctl", "--endpoints", m.url, "member", "add", "m2", "10.0.0.2:2380")
+        assert (code, text) == (1, 'parse "10.0.0.2:2380": first path segment in URL cannot contain colon\n'), text
+
+
+def test_wrong_flags_read_plainly_but_etcd_keeps_its_words():
+    for flags, plain, of_etcd in (
+            ("--nope", "unknown flag --nope; copse serve --help", "flag provided but not defined: -nope; copse serve --help"),
+            ("--name", "--name needs a value", "flag needs an argument: -name"),
+            ("--listen-client-urls http://0.0.0.0:2379", "give --address HOST", "is set explicitly\n"),
+            ("--listen-peer-urls 127.0.0.1:2380", "needs http:// or https://", "URL scheme must be http or https"),
+            ("--initial-cluster default=127.0.0.1:2380", "needs http:// or https://", "first path segment"),
+            ("--election-timeout 60000", "can be at most 50000 ms", "[60000ms] is too long"),
+            ("--peer-client-key-file k", "--peer-client-cert-file and --peer-client-key-file", "KeyFile and CertFile")):
+        for name, expected in ("serve", plain), ("etcd", of_etcd):
+            code, text = copse(name, "--print-config", *flags.split())
+            assert code == 2 and expected in text, text
 
 
 def test_a_host_that_was_started_without_join_is_in_the_log():
