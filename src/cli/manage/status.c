@@ -144,8 +144,8 @@ static enum exit_status judge_without(const json_t *members, const char *name)
 
 enum exit_status status_run(struct session *s, const struct opts *o)
 {
-    enum exit_status result =
-        o->args_count > 0 ? session_refuse("No arguments accepted") : session_check_output(s);
+    enum exit_status result = o->args_count > 0 ? session_refuse_count(s, "No arguments accepted")
+                                                : session_check_output(s);
 
     if (result == EXIT_FINE)
         result = session_open(s, false);

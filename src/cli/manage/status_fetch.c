@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/voice.h"
 #include "client/common/reply.h"
 #include "client/httpc/http_many.h"
 
@@ -25,7 +26,13 @@ static void take_response(struct http_exchange *x, struct fail *f)
     struct response *r = x->user;
 
     if (x->rc != 0) {
-        buf_printf(&f->text, "\n%s: %s", r->endpoint, buf_cstr(&x->fail.text));
+        const char *reason = buf_cstr(&x->fail.text), *slashes = strstr(r->endpoint, "//");
+        bool names_address = slashes != NULL && strstr(reason, slashes + 2) != NULL;
+
+        if (names_address && voice_get() == VOICE_PLAIN)
+            buf_printf(&f->text, "\n%s", reason);
+        else
+            buf_printf(&f->text, "\n%s: %s", r->endpoint, reason);
         return;
     }
 
@@ -52,6 +59,7 @@ static void ask_all(const struct session *s, struct client *c, struct response *
     const struct client_request request = {.method = "GET", .path = SPAN("/v2/status")};
     struct http_many *calls = http_many_new_servers(c->http, (unsigned)c->endpoints.count);
     int64_t patience_ns = opts_get(s->global, "timeout")->set ? c->header_timeout_ns : PATIENCE_NS;
+    bool has_connected = false;
 
     for (size_t i = 0; i < c->endpoints.count; i++) {
         struct http_exchange *x = http_many_idle(calls);
@@ -65,9 +73,12 @@ static void ask_all(const struct session *s, struct client *c, struct response *
     f->cause = FAIL_UNREACHABLE;
     for (struct http_exchange *x; (x = http_many_wait(calls)) != NULL;) {
         take_response(x, f);
+        has_connected = has_connected || x->rc == 0 || x->fail.cause != FAIL_UNREACHABLE;
         if (x->fail.cause != FAIL_SILENT) /* that advice is to run this command */
             client_note_advice(c, &request, &x->reply, &x->fail);
     }
+    if (!has_connected && c->advice == NULL && voice_get() == VOICE_PLAIN)
+        buf_printf(&f->detail, "%s", client_advice_for_outage(f));
     http_many_free(calls);
 }
 

@@ -603,7 +603,7 @@ def test_a_removal_that_needs_its_subject_times_out():
         code, text = remove(gone)  # with the default time limits
         assert code == 1 and "request timed out; keep the member running" in text, text
         code, text = remove(away, "--total-timeout", "3s")
-        assert code == 1 and "context deadline exceeded" in text and "Keep the member running" in text, text
+        assert code == 1 and "timed out waiting" in text and "Keep the member running" in text, text
 
 
 def test_a_member_says_that_it_lacks_a_quorum():

@@ -16,6 +16,7 @@ from lib.harness import Skipped, run, wait_for
 from lib.member import Member, copse
 from lib.mock import Mock
 from lib.own_network import NameServer, own_network
+from lib.ports import refusing_port
 from system.cluster.join import Host, add, certificates, grow, has_all, port
 
 
@@ -161,6 +162,12 @@ def test_wrong_flags_read_plainly_but_etcd_keeps_its_words():
         for name, expected in ("serve", plain), ("etcd", of_etcd):
             code, text = copse(name, "--print-config", *flags.split())
             assert code == 2 and expected in text, text
+
+
+def test_status_without_a_server_reads_plainly():
+    where = "127.0.0.1:%d" % refusing_port()
+    code, text = copse("--endpoints", where, "status")
+    assert code == 2 and "\ncannot connect to %s: connection refused\nIs the server running?" % where in text, text
 
 
 def test_a_host_that_was_started_without_join_is_in_the_log():
