@@ -138,6 +138,17 @@ static void drop_late_globals(const struct ctl_command *c, struct opts *o)
     }
 }
 
+/* Sets the options that one such as -rf joins. */
+static void split_joined(const struct ctl_command *c, struct opts *o)
+{
+    for (size_t i = 0; i < c->defs_count; i++) {
+        if (c->defs[i].text != NULL || o->values[i].number == 0)
+            continue;
+        for (const char *letter = c->defs[i].name; *letter != '\0'; letter++)
+            o->values[opts_find(o, span_make(letter, 1)) - o->defs] = o->values[i];
+    }
+}
+
 static bool read_with(struct session *s, const struct ctl_command *c, struct reading reading,
                       char **words, size_t count, struct opts *o, struct buf *why)
 {
@@ -164,6 +175,7 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
             buf_printf(why, "%s is no option of this command", stray);
         add_advice(s, o, stray, why);
     } else {
+        split_joined(c, o);
         take_globals(s, o, c->defs_count);
     }
     o->defs = c->defs;
@@ -174,6 +186,13 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
 bool command_line_read(struct session *s, const struct ctl_command *c, char **words, size_t count,
                        struct opts *o, struct buf *why)
 {
+    if (c->copse_only_defs > 0 && session_is_etcdctl(s)) {
+        struct ctl_command without = *c;
+
+        without.defs_count -= c->copse_only_defs;
+        without.copse_only_defs = 0;
+        return command_line_read(s, &without, words, count, o, why);
+    }
     if (c->last_option_yields) {
         struct ctl_command without = *c;
 

@@ -44,10 +44,8 @@ struct line {
 static void add_option(struct line *l, const char *name, const char *value, const char *text)
 {
     CP_ASSERT(l->options_count < LINE_OPTIONS_MAX);
-    l->options[l->options_count++] = (struct opt_def){.name = name,
-                                                      .kind = value != NULL ? OPT_TEXT : OPT_BOOL,
-                                                      .value_name = value,
-                                                      .text = text};
+    l->options[l->options_count++] =
+        (struct opt_def){name, NULL, value != NULL ? OPT_TEXT : OPT_BOOL, value, text, NULL};
 }
 
 static void add_options(struct line *l, const struct opt_def *defs, size_t count)

@@ -158,12 +158,10 @@ struct ctl_command etcdctl_help_command(const struct ctl_command *group,
             copy.examples[0] = NULL;
         }
     }
-    copy.defs_count = 0;
-    for (size_t i = 0; i < c->defs_count; i++) {
-        if (!c->defs[i].is_copse_only)
-            defs[copy.defs_count++] = reword_option(group, c, c->defs[i]);
-    }
+    for (size_t i = 0; i < c->defs_count; i++)
+        defs[i] = reword_option(group, c, c->defs[i]);
     copy.defs = defs;
+    copy.defs_count -= c->copse_only_defs;
     return copy;
 }
 

@@ -50,7 +50,7 @@ static const struct opt_def *find_def(const struct opts *o, enum opts_place plac
     const struct opt_def *def = opts_find(o, name);
 
     if (def != NULL)
-        return def->is_copse_only && o->syntax == OPTS_ETCDCTL ? NULL : def;
+        return def;
     if (is_named(&help_option, name))
         return &help_option;
     if (place == OPTS_LEADING && is_named(&version_option, name))
@@ -137,9 +137,6 @@ static int set_value(struct opts *o, const struct opt_def *def, struct span name
         if (text != NULL && !num_bool(span_of(text), &flag))
             return bad_value(why, text, name, true, false);
         v->number = flag;
-        for (const char *letter = def->name; def->is_joined && *letter != '\0'; letter++)
-            o->values[opts_find(o, span_make(letter, 1)) - o->defs] =
-                (struct opt_value){.set = true, .number = flag};
         break;
     case OPT_INT:
     case OPT_SECONDS:

@@ -27,10 +27,8 @@ struct opt_def {
     const char *alias; /* or NULL */
     enum opt_kind kind;
     const char *value_name; /* in the help; NULL: "value" */
-    const char *text;       /* NULL: help, completion and suggestions leave the option out */
-    const char *fallback;   /* parsed at first, shown as the default; or NULL */
-    bool is_copse_only;     /* OPTS_ETCDCTL does not know it */
-    bool is_joined;         /* sets the boolean options that the letters of its name stand for */
+    const char *text;
+    const char *fallback; /* parsed at first, shown as the default; or NULL */
 };
 
 extern const struct opt_def help_option, version_option;

@@ -146,7 +146,7 @@ static bool read_offset(const char *text, long *offset_s)
 static bool read_time(const char *text, int64_t *wall_ns, struct buf *why)
 {
     time_t shown;
-    long offset_s;
+    long offset_s = 0;
     int64_t fraction_ns = NS_PER_S - 1;
     const char *rest = read_date(text, &shown, why);
 
