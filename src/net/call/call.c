@@ -95,11 +95,11 @@ static void set_trust(struct call *c, struct peer_trust t)
 }
 
 /* The kernel alone would need minutes to notice a cut cable. */
-static int on_socket(void *ctx CP_UNUSED, curl_socket_t fd, curlsocktype purpose CP_UNUSED)
+static int on_socket(void *ctx, curl_socket_t fd, curlsocktype purpose CP_UNUSED)
 {
-    unsigned silence_ms = CALL_SILENCE_MS;
+    const struct call *c = ctx;
 
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &c->silence_ms, sizeof(c->silence_ms));
     return CURL_SOCKOPT_OK;
 }
 
@@ -182,7 +182,7 @@ void call_init(struct call *c, const struct peer_trust *trust, const char *url, 
     CURL *e = mem_require(curl_easy_init());
     struct buf whole = {0};
 
-    *c = (struct call){.easy = e, .body_bytes_max = body_bytes_max};
+    *c = (struct call){.easy = e, .silence_ms = CALL_SILENCE_MS, .body_bytes_max = body_bytes_max};
     buf_printf(&whole, "%s%s", url, path);
     curl_easy_setopt(e, CURLOPT_URL, buf_cstr(&whole));
     buf_fini(&whole);
@@ -210,6 +210,7 @@ void call_init(struct call *c, const struct peer_trust *trust, const char *url, 
     curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
     curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
     curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket);
+    curl_easy_setopt(e, CURLOPT_SOCKOPTDATA, c);
     curl_easy_setopt(e, CURLOPT_HEADERFUNCTION, on_header);
     curl_easy_setopt(e, CURLOPT_HEADERDATA, c);
     curl_easy_setopt(e, CURLOPT_WRITEFUNCTION, on_body);

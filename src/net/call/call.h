@@ -11,7 +11,8 @@
 #include "base/list.h"
 #include "net/call/certificate_check.h"
 
-/* A connection ends when sent bytes stay unacknowledged for this long. */
+/* A connection ends when bytes stay unacknowledged for this long. That includes bytes that cannot
+ * be sent because the other server does not read. */
 #define CALL_SILENCE_MS 5000
 
 /* Calls that run side by side. Must not move between call_multi_init and call_multi_fini. */
@@ -24,6 +25,8 @@ struct call_multi {
 struct call {
     CURL *easy;      /* NULL: not in use */
     CURLcode result; /* once it has ended */
+    /* CALL_SILENCE_MS, unless the caller changes it before the call starts. */
+    unsigned silence_ms;
     /* It ran out of time in its name look-up, and a new call will not need one: see slow_names.h.
      */
     bool deserves_repeat;

@@ -1,5 +1,6 @@
 #include "server/proxy/exchange.h"
 
+#include "base/client_memory.h"
 #include "base/log.h"
 #include "base/proto/limits.h"
 #include "server/proxy/pages.h"
@@ -60,7 +61,8 @@ void exchange_on_body(struct httpd_conn *c, struct span bytes)
     }
     if (bytes.len > room)
         bytes.len = room;
-    if (reserve(x, bytes.len))
+    /* As on a member, a small body does not count, so that slow uploads cannot keep it out. */
+    if (c->body_bytes <= MEMORY_CLAIM_SMALL || reserve(x, bytes.len))
         buf_span(&x->body, bytes);
 }
 
@@ -79,6 +81,9 @@ static void call_endpoint(struct exchange *x)
     call_init(&x->call, &p->conf.to_clients, x->endpoint->url, "", 0);
     request_head_forward(&x->head, buf_as_span(&x->body), &x->call);
     member_list_name_cluster(p->members, &x->call);
+    /* The member reads nothing while such a body waits for memory. */
+    if (!x->head.is_read && x->body.len > MEMORY_CLAIM_SMALL)
+        x->call.silence_ms += LIMIT_MEMORY_WAIT_MS;
     answer_init(&x->answer, &x->conn, &x->call, &x->head);
 
     struct endpoints_walk rest = x->walk;

@@ -7,6 +7,7 @@
 What needs a real etcd is skipped without one.
 """
 import contextlib
+import ctypes
 import http.client
 import json
 import os
@@ -15,6 +16,7 @@ import select
 import shutil
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import threading
@@ -35,6 +37,7 @@ from lib.ports import free_port, refusing_port
 HERE = os.path.dirname(os.path.abspath(__file__))
 RECORDED = os.path.join(HERE, "proxy.jsonl")
 LOG_SELDOM_S = 10  # as in src/base/log.h
+MEMORY_WAIT_S = 7  # as in src/base/proto/limits.h
 KINDS = ["head", "methods", "form", "multipart", "chunked", "expect-100", "big-value", "post", "watch-two", "stream"]
 
 
@@ -269,6 +272,51 @@ def test_a_slow_member_is_waited_for():
         assert "proxy.member_frozen" not in p.log(), p.log()
 
 
+class UnreadBodies(FakeMember):
+    """ANSWER gets the socket of each write, of which nothing has been read."""
+
+    def serve(self, connection):
+        if connection.recv(3, socket.MSG_PEEK | socket.MSG_WAITALL) == b"PUT":
+            self.answer(connection)
+        else:
+            super().serve(connection)
+
+
+def write_large_body(answer):
+    """The body is larger than the buffers of the sockets. Returns the response, and the log of the proxy."""
+    with Cluster(0) as g, UnreadBodies(lambda connection, *request: request or answer(connection)) as fake:
+        p = proxy_of(g, "--initial-cluster", "m=" + fake.url)
+        p.knows([fake])
+        return p.ask("PUT", "/v2/keys/a?raw", "x" * 9000000), p.log()
+
+
+def test_a_body_may_wait_for_the_memory_of_its_member():
+    def refuses_after_the_wait(connection):
+        time.sleep(MEMORY_WAIT_S)
+        with connection.makefile("rb") as request:
+            while request.readline() != b"\r\n":
+                pass
+            request.read(9000000)
+        connection.sendall(b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 2\r\n\r\nno")
+    response, log = write_large_body(refuses_after_the_wait)
+    assert response == (503, b"no") and "proxy.no_answer" not in log, (response, log)
+
+
+def test_a_link_that_is_cut_under_a_body_is_noticed():
+    """A socket filter drops all that arrives, so nothing is acknowledged. A proxy does not probe its only member meanwhile."""
+    attach_filter, return_constant, is_over = 26, 0x06, threading.Event()
+
+    def cuts(connection):
+        drop_all = ctypes.create_string_buffer(struct.pack("HBBI", return_constant, 0, 0, 0))
+        connection.setsockopt(socket.SOL_SOCKET, attach_filter, struct.pack("HP", 1, ctypes.addressof(drop_all)))
+        is_over.wait()
+    try:
+        response, log = write_large_body(cuts)
+    finally:
+        is_over.set()
+    assert response.status == 502 and "may have been done" in response.text and "proxy.no_answer" in log, (response, log)
+
+
 def test_a_watch_goes_on_if_its_member_is_back():
     """The member begins its response while a probe waits in vain. The event follows the next probe."""
     watches, probes = {}, []
@@ -326,6 +374,16 @@ def test_little_memory():
                     admitted += 1
             assert 100 < admitted <= most, admitted
             wait_for(lambda: m.watchers() == 0 and p.is_healthy(), "the proxy stays full")
+
+
+def test_slow_uploads_keep_no_small_write_out():
+    """Their bodies take the 16 MiB that this proxy has for bodies, to the last byte."""
+    with Member() as m, Proxy("--max-memory", "64M", of=[m]) as p, contextlib.ExitStack() as stack:
+        for size in [1 << 20] * 17 + [1 << n for n in range(19, 13, -1)] + [9000] * 9:
+            upload = stack.enter_context(p.connect())
+            upload.sendall(b"PUT /v2/keys/a?raw HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n" % (size + 1) + b"x" * size)
+        wait_for(lambda: p.ask("PUT", "/v2/keys/a?raw", "x" * 20000).status == 503, "the proxy has room")
+        assert p.ask("PUT", "/v2/keys/small?raw", "x" * 8192).status == 201
 
 
 def test_few_descriptors():
