@@ -1,9 +1,13 @@
 #include "base/client_memory.h"
 
+#include "base/memory.h"
 #include "base/memory_budget.h"
 #include "base/num.h"
 
 #define TRANSFERS_BYTES_MAX (256 * MIB)
+
+/* Room for a value of 64 KiB with its key. */
+#define ORDINARY_READ_BYTES (80 * 1024)
 
 #define SKIP_MS    20  /* a claim that cannot be granted lets smaller ones pass for so long */
 #define BLOCKED_MS 100 /* but one that only waits for its pool first holds them up for so long */
@@ -97,6 +101,16 @@ bool memory_hold_growing(struct memory_hold *hold, size_t bytes)
     return false;
 }
 
+bool memory_hold_piece(struct memory_hold *hold, size_t bytes)
+{
+    if (memory_hold(hold, bytes))
+        return true;
+    if (memory_resident() > hold->budget->limit_bytes / 3 * 2)
+        return false;
+    memory_hold_anyway(hold, bytes);
+    return true;
+}
+
 size_t memory_hold_most(const struct memory_budget *budget)
 {
     return budget != NULL ? (size_t)(atomic_load(&budget->spare_bytes) / 2) : SIZE_MAX;
@@ -115,15 +129,20 @@ size_t memory_hold_room(const struct memory_budget *budget)
 /* ---- claims ---- */
 
 /* A pool takes at most half of the memory that is really free, but always has room for this claim
- * and a few small ones. */
+ * and a few small ones. Slow clients can keep the pool of reads full for minutes, so an ordinary
+ * response may exceed it for as long as any memory is free. */
 static size_t limit_for(const struct memory_claim *claim)
 {
     const struct memory_budget *budget = claim->hold.budget;
     size_t size_bytes = pool_bytes(budget, claim->need.pool, claim->hold.bytes > 0);
     size_t least_bytes = as_counted(budget, claim->need.pool, claim->need.bytes) + size_bytes / 4;
+    size_t free_bytes = atomic_load(&budget->free_bytes);
+    if (claim->need.pool == POOL_READS && claim->need.bytes <= ORDINARY_READ_BYTES &&
+        free_bytes > 0)
+        return budget->limit_bytes;
     if (claim->hold.bytes > 0)
         return size_bytes;
-    return num_min(num_max(atomic_load(&budget->free_bytes) / 2, least_bytes), size_bytes);
+    return num_min(num_max(free_bytes / 2, least_bytes), size_bytes);
 }
 
 /* Whether the claim's need fits into its pool, if the claims there hold HELD_BYTES. */

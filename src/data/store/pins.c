@@ -11,7 +11,7 @@ __attribute__((weak)) void store_pin_pause(void)
 }
 #endif
 
-#define ALL_SLOTS (STORE_SLOTS + STORE_LONG_PINS)
+#define ALL_SLOTS (STORE_SLOTS + STORE_LONG_PINS + STORE_MORE_PINS)
 
 /* Of what a compaction drops, a publish frees so much. The rest waits for pins_reclaim. */
 #define BLOCKS_AT_ONCE 16384
@@ -98,7 +98,7 @@ void store_unpin(struct store *s, unsigned slot)
 
 void store_pin_release(struct store *s, int long_pin)
 {
-    CP_ASSERT(long_pin >= 0 && long_pin < STORE_LONG_PINS);
+    CP_ASSERT(long_pin >= 0 && long_pin < STORE_LONG_PINS + STORE_MORE_PINS);
     atomic_store_explicit(&s->pins.slot[STORE_SLOTS + long_pin].at, PIN_NONE, memory_order_release);
 }
 
@@ -107,7 +107,8 @@ int store_pin_keep(struct store *s, unsigned slot)
     CP_ASSERT(slot < STORE_SLOTS);
     uint64_t pin = atomic_load(&s->pins.slot[slot].at);
     CP_ASSERT(pin != PIN_NONE);
-    for (unsigned i = 0; i < STORE_LONG_PINS; i++) {
+    unsigned n = STORE_LONG_PINS + (slot == STORE_SLOTS - 1 ? STORE_MORE_PINS : 0);
+    for (unsigned i = 0; i < n; i++) {
         uint64_t none = PIN_NONE;
         if (!atomic_compare_exchange_strong(&s->pins.slot[STORE_SLOTS + i].at, &none, pin))
             continue;

@@ -39,7 +39,7 @@ struct pins {
     /* fixed after init */
     void *shared_block; /* holds the next two, each in cache lines of its own */
     struct pin_front *front;
-    struct pin_slot *slot; /* STORE_SLOTS short ones, then STORE_LONG_PINS */
+    struct pin_slot *slot; /* STORE_SLOTS short ones, then the long ones */
     /* writer only */
     struct dead *dead; /* ascending by pin */
     size_t dead_count;

@@ -25,6 +25,7 @@ struct version; /* see read.h */
 
 #define STORE_SLOTS     64        /* short pins: one a reader thread */
 #define STORE_LONG_PINS 64        /* snapshots, streamed listings */
+#define STORE_MORE_PINS 4         /* for snapshots and backups: see store_pin_keep */
 #define STORE_NEVER     INT64_MAX /* no expiry */
 
 /* Set and create: an earlier deadline counts as none, as in etcd. */
@@ -129,7 +130,8 @@ bool store_reclaim(struct store *s, unsigned budget);
 const struct version *store_pin(struct store *s, unsigned slot);
 void store_unpin(struct store *s, unsigned slot);
 /* Any thread: turns the pin of SLOT into a long one, which any thread may release; SLOT is free
- * afterwards. Gives its number, or -1 when all are taken, and then SLOT is pinned as before. */
+ * afterwards. Gives its number, or -1 when all are taken, and then SLOT is pinned as before. The
+ * last slot is the writer's. It gets STORE_MORE_PINS, so slow readers cannot prevent a backup. */
 int store_pin_keep(struct store *s, unsigned slot);
 void store_pin_release(struct store *s, int long_pin);
 /* Any thread: the index of the oldest version that is pinned; false when it is the newest, or when

@@ -430,8 +430,13 @@ static void answer(struct client_watch *s)
         return;
     }
     k->counted = COUNTED_NOT; /* etcd counts a wait only if it fails */
-    if (stream->spec.stream || stream->queue.n == 0 ||
-        watch_line_is_end(watch_queue_at(&stream->queue, 0))) {
+
+    /* A large event is sent as if the client had waited for it. Then it counts once for all
+     * watchers, and takes no memory from reads. */
+    struct event *first = stream->queue.n > 0 ? watch_queue_at(&stream->queue, 0) : NULL;
+
+    if (stream->spec.stream || first == NULL || watch_line_is_end(first) ||
+        first->json_len > MEMORY_CLAIM_SMALL) {
         reply_stream(k, &r);
         return;
     }

@@ -97,6 +97,15 @@ def test_copies_of_a_large_value():
             wait_for(lambda request=request: LARGE in m.try_ask(*request).text, "no room again")
 
 
+def test_a_backup_that_ends_early_is_logged():
+    """Values are sent in pieces, but an event is not. The key is deleted, so that these clients stop reading in its event."""
+    with member(64) as m:
+        m.put("/d/large", LARGE)
+        assert m.ask("DELETE", "/v2/keys/d?recursive=true").status == 200
+        with crowd(m, ["GET /v2/backup"] * 60, segment_bytes=536):
+            m.logs("a listing or backup found no memory for a large value")
+
+
 def test_responses_of_writes():
     """Each repeats too little to be counted as a copy of a large value."""
     needs_files(900)

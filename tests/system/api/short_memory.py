@@ -2,7 +2,8 @@
 # suites: slow
 """Short memory makes work wait, and fails none. A cell of this table is a load (short_memory_loads.py) with one --max-memory, on a
 single member or through a follower of three. Each cell has new members. Its line shows the failed requests, the lost watches, the
-acknowledged values that an older write has replaced, the peak size of the largest member, and the longest wait of a small write."""
+acknowledged values that an older write has replaced, the peak size of the largest member, and the longest wait of the small
+requests that run beside the load. The loads of short_memory_slow.py run on a single member, also with the default limit."""
 import argparse
 import asyncio
 import collections
@@ -11,13 +12,15 @@ import fnmatch
 import json
 import os
 import pathlib
+import re
 import resource
 import signal
 import sys
 import time
 
 from short_memory_clients import Connection
-from short_memory_loads import LOADS, fits
+from short_memory_loads import LOADS, MIB, fits
+from short_memory_slow import SLOW_LOADS
 
 from lib.client import Client
 from lib.cluster import Cluster
@@ -27,11 +30,15 @@ from lib.member import Proxy
 from lib.released_program import released_program
 
 Cell = collections.namedtuple("Cell", "name load limit_mib members")
+LIMITS = {"64M": 64, "256M": 256, "1G": 1024}
 CELLS = [Cell("%s/%s/%s" % (load.name, limit, place), load, limit_mib, members)
          for load in LOADS
-         for limit, limit_mib in (("64M", 64), ("256M", 256), ("1G", 1024))
+         for limit, limit_mib in LIMITS.items()
          for place, members in (("single", 1), ("follower", 3))
          if fits(load, limit_mib, members)]
+CELLS += [Cell("%s/%s/single" % (load.name, limit), load, limit_mib, 1)
+          for load in SLOW_LOADS
+          for limit, limit_mib in {**LIMITS, "default": None}.items()]
 # Each of these is so little work that even a busy machine does it in a small part of the time that a request may wait.
 USUAL_CELLS = [
     "writers-150x20K-text-*/64M/*",
@@ -44,8 +51,37 @@ USUAL_CELLS = [
     "listings-reading/64M/single",
     "backups-stopped/64M/single",
     "past-reading/64M/single",
+    "slow-pollers/64M",
+    "slow-values/64M",
+    "slow-listings/1G",
 ]
+# What must go on beside a load: the method, the path, and the pause before the next such request.
+SMALL_REQUESTS = {
+    "small write": ("PUT", "/v2/keys/small?value=x", 0.02),
+    "read of 10 KB": ("GET", "/v2/keys/ordinary", 0.1),
+    "lease": ("POST", "/v2/leases/lease{n}?ttl=600", 0.1),
+    "backup": ("GET", "/v2/backup", 0.5),
+}
+IMPATIENT = {"User-Agent": "Go-http-client/1.1"}  # it waits only a second for memory
 LAUNCHED_AHEAD = 3  # clusters that elect their leader while an earlier cell runs
+
+
+class SmallRequests(Loop):
+    """Repeats one of SMALL_REQUESTS. It has its own thread, so that its waits do not include those for the other clients."""
+
+    def __init__(self, server, kind):
+        super().__init__()
+        self.client, self.kind, self.failures, self.longest_s = Client(server.url, keep=True), kind, [], 0
+        self.start()
+
+    def step(self):
+        method, path, pause_s = SMALL_REQUESTS[self.kind]
+        begin = time.monotonic()
+        status = self.client.try_ask(method, path.format(n=self.count), headers=IMPATIENT).status
+        self.longest_s = max(self.longest_s, time.monotonic() - begin)
+        if status not in (200, 201):
+            self.failures.append(status or "cut")
+        time.sleep(pause_s)
 
 
 class Site:
@@ -53,11 +89,12 @@ class Site:
 
     def __init__(self, cell, programs):
         self.cell, self.limit_mib, self.programs = cell, cell.limit_mib, programs
-        self.cluster = Cluster(cell.members, "--max-memory", "%dM" % cell.limit_mib, "--workers", "2")
+        limit = ["--max-memory", "%dM" % cell.limit_mib] if cell.limit_mib else []
+        self.cluster = Cluster(cell.members, *limit, "--workers", "2")
         self.members = list(self.cluster.all)
         self.member = self.server = None  # clients talk to the server, which is that member or a proxy
-        self.connections, self.small_writes = [], None
-        self.requests, self.failures, self.lost, self.replaced, self.waits_s = 0, collections.Counter(), 0, 0, [0]
+        self.connections, self.beside = [], []
+        self.requests, self.failures, self.lost, self.replaced, self.waits_ms = 0, collections.Counter(), 0, 0, {}
         for m in self.members:
             m.program, m.flags = programs["server"], []  # the default timeouts
         self.cluster.launch()
@@ -74,6 +111,8 @@ class Site:
         for m in self.members:
             m.wait_healthy()
         leader = self.cluster.leader()
+        if not self.limit_mib:
+            self.limit_mib = int(re.search(r"^copse_memory_limit_bytes (\d+)", leader.ask("GET", "/metrics").text, re.M)[1]) // MIB
         self.member = self.server = next((m for m in self.members if m is not leader), leader)
         if self.cell.load.has_proxy:
             self.server = Proxy(of=self.members, top=self.cluster.top, name="proxy", program=self.programs["server"])
@@ -111,27 +150,24 @@ class Site:
         for _ in range(3):  # a turn of the event loop for each task between a client and its first bytes
             await asyncio.sleep(0)
         self.member.signal(signal.SIGCONT)
-        self.start_small_writes()
+        self.start_beside(self.member, "small write")
         return await tasks
 
-    def start_small_writes(self):
-        """They have their own thread, so that their waits do not include those for the other clients."""
-        def write():
-            begin = time.monotonic()
-            statuses.append(client.try_ask("PUT", "/v2/keys/small", "value=x").status or "cut")
-            self.waits_s.append(time.monotonic() - begin)
-            time.sleep(0.02)
+    def start_beside(self, server, *kinds):
+        """Begins to send these SMALL_REQUESTS, unless that has been done."""
+        if not self.beside:
+            self.beside = [SmallRequests(server, kind) for kind in kinds]
 
-        def finish():
+    def finish_beside(self):
+        for loop in self.beside:
+            loop.stop()
+        while self.beside:
+            loop = self.beside.pop()
             loop.finish()
-            client.kept.close()
-            for status in statuses:
-                if status not in (200, 201):
-                    self.count("small write", status)
-        if not self.small_writes:
-            client, statuses, loop = Client(self.member.url, keep=True), [], Loop(write)
-            self.small_writes = finish
-            loop.start()
+            loop.client.kept.close()
+            self.waits_ms[loop.kind] = round(loop.longest_s * 1000)
+            for outcome in loop.failures:
+                self.count(loop.kind, outcome)
 
     def has_crashed(self):
         return self.cluster.running() != self.cluster.all
@@ -151,8 +187,7 @@ class Site:
             if not self.has_crashed():
                 raise
         finally:
-            if self.small_writes:
-                self.small_writes()
+            self.finish_beside()
         seconds = time.monotonic() - begin
         self.settle()
         peak_kib = max((m.resident_kib("VmHWM") for m in self.members if m.is_running()), default=0)
@@ -162,7 +197,8 @@ class Site:
         return {"cell": self.cell.name, "program": os.path.basename(self.programs["server"]), "crashed": self.has_crashed(),
                 "requests": self.requests, "failed": self.failures.total(), "failures": self.failures, "lost": self.lost,
                 "replaced": self.replaced, "peak_mib": round(peak_kib / 1024, 1), "limit_mib": self.limit_mib,
-                "wait_ms": round(max(self.waits_s) * 1000), "seconds": round(seconds, 1), "load_average": round(os.getloadavg()[0])}
+                "wait_ms": max(self.waits_ms.values(), default=0), "waits_ms": self.waits_ms, "seconds": round(seconds, 1),
+                "load_average": round(os.getloadavg()[0])}
 
 
 def find_programs(options):
@@ -202,6 +238,15 @@ def harm_of(result):
     return harm
 
 
+def is_slow(result):
+    return result["cell"].startswith("slow-")
+
+
+def harms_small_requests(result):
+    """Slow clients must not make them fail while the member is below two thirds of its limit."""
+    return is_slow(result) and result["peak_mib"] < result["limit_mib"] * 2 / 3 and any(harm_of(result)[kind] for kind in SMALL_REQUESTS)
+
+
 def regressions(result, releases):
     """Says how RESULT is worse than the same cell of any release. Waits vary, so only one that is far longer counts."""
     found = []
@@ -217,6 +262,8 @@ def regressions(result, releases):
 def line_of(result, releases):
     notes = ["CRASHED" if result["crashed"] else "EXCEEDS THE LIMIT"] * is_broken(result)
     notes += ["%d x %s" % (count, failure) for failure, count in sorted(result["failures"].items())] + regressions(result, releases)
+    if is_slow(result):
+        notes.append("longest waits in ms: " + ", ".join("%s %d" % (kind, result["waits_ms"][kind]) for kind in SMALL_REQUESTS))
     figures = "%(cell)-52s %(failed)4d/%(requests)-4d %(lost)4d %(replaced)8d %(peak_mib)8.0f %(wait_ms)7d %(seconds)7.1f  " % result
     return (figures + "; ".join(notes)).rstrip()
 
@@ -268,11 +315,12 @@ def main():
             print(json.dumps(result), file=saved, flush=True)
     faults = {"cells that crash or exceed the limit": sum(map(is_broken, results)),
               "failed writes in the cells of writers alone": sum(r["failed"] for r in results if r["cell"].startswith("writers-")),
+              "cells in which slow clients make small requests fail": sum(map(harms_small_requests, results)),
               "acknowledged values that an older write has replaced": sum(r["replaced"] for r in results)}
     if options.compare:
         faults["cells that are worse than with a release"] = sum(bool(regressions(r, options.compare)) for r in results)
     if options.is_usual:
-        faults["cells with a failed request or a lost watch"] = sum(bool(r["failed"] or r["lost"]) for r in results)
+        faults["other cells with a failed request or a lost watch"] = sum(bool(r["failed"] or r["lost"]) for r in results if not is_slow(r))
     print("%d cells" % len(results), *("%s: %d" % fault for fault in faults.items()), sep="\n")
     return 1 if any(faults.values()) else 0
 

@@ -40,8 +40,8 @@ class Connection:
         for part in head, body:
             await asyncio.get_running_loop().sock_sendall(self.socket, part)
 
-    async def receive(self):
-        data = await asyncio.get_running_loop().sock_recv(self.socket, 1 << 18)
+    async def receive(self, most_bytes=1 << 18):
+        data = await asyncio.get_running_loop().sock_recv(self.socket, most_bytes)
         if not data:
             raise ConnectionResetError
         self.input += data

@@ -73,6 +73,15 @@ TEST(a_request_keeps_its_place_from_an_earlier_stage)
     expect(MEMORY_GRANTED, &claims[2]);
 }
 
+TEST(an_ordinary_read_exceeds_a_full_pool_while_memory_is_free)
+{
+    ck_assert(ask(0, POOL_READS, 8 * MIB) && ask(1, POOL_READS, 8 * MIB));
+    ck_assert(!ask(2, POOL_READS, MIB));
+    ck_assert(ask(3, POOL_READS, 65536 + 1000));
+    budget.free_bytes = 0;
+    ck_assert(!ask(4, POOL_READS, 10000));
+}
+
 TEST(small_claims_and_other_pools_pass_the_queue)
 {
     ck_assert(ask(0, POOL_WRITES, 9 * MIB) && ask(1, POOL_WRITES, 3 * MIB));

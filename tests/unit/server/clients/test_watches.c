@@ -153,7 +153,7 @@ TEST(large_state_without_a_free_version)
     struct store_result r;
     struct answer a = {0};
     struct buf value = {0};
-    int pins[STORE_LONG_PINS + 1], n = 0, fd = client_open();
+    int pins[STORE_LONG_PINS + STORE_MORE_PINS + 1], n = 0, fd = client_open();
 
     for (unsigned i = 0; i < 100000; i++)
         buf_char(&value, 'v');

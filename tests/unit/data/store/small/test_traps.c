@@ -267,7 +267,13 @@ TEST(there_are_so_many_long_pins)
     store_pin_release(s, 5);
     store_pin(s, 0);
     ck_assert_int_eq(store_pin_keep(s, 0), 5);
-    for (int i = 0; i < STORE_LONG_PINS; i++)
+    for (int i = 0; i <= STORE_MORE_PINS; i++) { /* only the writer gets more */
+        store_pin(s, STORE_SLOTS - 1);
+        ck_assert_int_eq(store_pin_keep(s, STORE_SLOTS - 1),
+                         i < STORE_MORE_PINS ? STORE_LONG_PINS + i : -1);
+    }
+    store_unpin(s, STORE_SLOTS - 1);
+    for (int i = 0; i < STORE_LONG_PINS + STORE_MORE_PINS; i++)
         store_pin_release(s, i);
     store_free(s);
 }
