@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "base/saved_text.h"
+#include "base/yaml_hint.h"
 #include "deliver/document/read.h"
 #include "deliver/document/yaml_tokens.h"
 
@@ -17,7 +18,6 @@
 #define MERGE_DEPTH_MAX 64
 #define STEPS_MAX       (4 * DOCUMENT_NODES_MAX) /* events; also merged maps and their pairs */
 #define STEP_BYTES      256 /* of a name count as one more step, since names are compared */
-#define NO_BREAK_SPACE  "\xc2\xa0"
 #define STANDARD_TAG    "tag:yaml.org,2002:"
 #define RESET_TAG       "!reset"
 
@@ -62,10 +62,8 @@ static bool refuse_syntax(struct reader *r, const yaml_parser_t *parser)
     buf_span(&reason, span_of(parser->problem != NULL ? parser->problem : "out of memory"));
     if (parser->context != NULL)
         buf_printf(&reason, " (%s on line %zu)", parser->context, parser->context_mark.line + 1);
-    if (strstr(r->text.ptr, "\n\t") != NULL)
-        buf_lit(&reason, "; YAML is indented with spaces, not tabs");
-    else if (strstr(r->text.ptr, NO_BREAK_SPACE) != NULL)
-        buf_lit(&reason, "; the file has a no-break space, which is no space in YAML");
+    if (parser->error != YAML_READER_ERROR)
+        yaml_hint_add(&reason, r->text, r->out->place.line);
     document_refuse(r->out, "%s", buf_cstr(&reason));
     buf_fini(&reason);
     return false;
@@ -104,11 +102,13 @@ static bool check_node(struct reader *r, struct totals *n, const yaml_char_t *an
     }
     if (span_eq(tag, SPAN(RESET_TAG)))
         return r->out->is_layer || document_refuse(r->out, RESET_TAG " works only in a layer");
-    /* Quotes are right for a password such as !abc, but would deliver "!secret db" as text. */
+    /* Quotes are right for a password such as !abc, but would deliver "!secret db" as text.
+     * A lone ! begins a command of the shell. */
     return document_refuse_text(r->out, "unknown tag ", tag,
-                                is_empty ? "; text that begins with ! needs quotes"
-                                         : "; copse cannot resolve it, so write the value itself, "
-                                           "and encrypt a secret with age");
+                                is_empty || tag.len == 1
+                                    ? "; text that begins with ! needs quotes"
+                                    : "; copse cannot resolve it, so write the value itself, "
+                                      "and encrypt a secret with age");
 }
 
 static bool check_event(struct reader *r, struct totals *n, const yaml_event_t *e)
@@ -125,8 +125,7 @@ static bool check_event(struct reader *r, struct totals *n, const yaml_event_t *
         if (n->documents > 1 && e->start_mark.index == e->end_mark.index) /* a trailing --- */
             return true;
         if (e->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
-            span_starts(span_make(e->data.scalar.value, e->data.scalar.length),
-                        SPAN(NO_BREAK_SPACE)))
+            span_starts(span_make(e->data.scalar.value, e->data.scalar.length), NO_BREAK_SPACE))
             document_warn(r->out, "a no-break space is text, and does not indent; replace it");
         return check_node(r, n, e->data.scalar.anchor, e->data.scalar.tag,
                           e->data.scalar.length == 0);

@@ -242,10 +242,7 @@ static int read_file(struct settings_file *file, struct err *e)
     file->machine = (struct opts){.defs = pull_commands->defs, .count = pull_commands->defs_count};
     d->place.origin = span_of(path);
     if (!document_read(d, document_read_yaml, SPAN(""), buf_as_span(&file->text)))
-        return err_set(e, ERR_USAGE, "%s%s", buf_cstr(&d->error),
-                       strstr(buf_cstr(&file->text), HOST) != NULL
-                           ? "; in [ ], a value with {host} needs quotes"
-                           : "");
+        return err_set(e, ERR_USAGE, "%s", buf_cstr(&d->error));
     buf_clear(&d->warnings); /* those of the reader are about values for templates */
     if (!take_all(file))
         return err_set(e, ERR_USAGE, "%s", buf_cstr(&d->error));

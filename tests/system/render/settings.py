@@ -54,6 +54,23 @@ def test_host_is_replaced(r):
     assert "web.yaml:2: {host} is not replaced in this setting" in r.ctl(*PULL).stderr
 
 
+def test_text_without_quotes_gets_advice(r):
+    for line, advice in [
+        *((line, "if a value is text that begins with %s, put it in quotes" % sign) for sign, line in [
+            ("*", "exclude: *.ocsp"), ("*", "exclude: *cache"), ("*", "exclude: [a, '{b}', *.ocsp]"), ("*", "exclude:\n  - *.ocsp"),
+            ("*", "mode: *=755\r"), ("[", "check: [ -s {} ] && true"), ("{", "report: {host}/web"), ("`", "reload: `which app` -s"),
+            (">", "reload: >stamp"), ("%", "username: %H")]),
+        ("reload: echo note: done", "if a value is text with a colon, put it in quotes"),
+        ("health: ! grep -q bad dest", "text that begins with ! needs quotes"),
+        ("layer: [/a,\n  /hosts/{host}.yaml]", "in [ ], a value with { needs quotes"),
+        ("dest: a\n  key: b", None),
+        ('reload: "a: \\q"', None),
+    ]:
+        settle(r, 'live: "a=/{host}"\n%s\n' % line)
+        error = r.ctl(*PULL, status=1).stderr
+        assert error.endswith("; %s\n" % advice) if advice else "quotes" not in error, (line, error)
+
+
 def test_host_is_the_short_name_of_the_machine(r):
     def named(name, *words):
         return ["unshare", "-ru", "sh", "-c", 'hostname "$0" && exec "$@"', name, *words]
