@@ -3,12 +3,14 @@
 
 #include "base/mem.h"
 #include "base/num.h"
+#include "client/program/shell.h"
 #include "deliver/destination/destination_priv.h"
 #include "deliver/destination/mirror.h"
 #include "deliver/destination/written_names.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -174,6 +176,45 @@ bool destination_can_lose_state(const struct destination *d)
            S_ISDIR(top.stx_mode) && file_tree_is_mount(&top);
 }
 
+/* Returns the name of a state at the top of the destination, or NULL. A state that is beside a file
+ * or directory of its name does not count, because it is that of another pull. */
+static const char *find_inner_state(const struct destination *d, const struct buf *paths)
+{
+    for (size_t at = 0; at < paths->len; at += strlen(paths->ptr + at) + 1) {
+        const char *name = paths->ptr + at;
+
+        if (fnmatch(".?*.copse", name, FNM_PATHNAME) != 0)
+            continue;
+
+        int bytes = (int)(strlen(name) - strlen("..copse"));
+        char *neighbour = mem_printf("%s/%.*s", d->path.ptr, bytes, name + 1);
+        bool is_alone = access(neighbour, F_OK) != 0;
+
+        mem_free(neighbour);
+        if (is_alone || strcmp(name, strrchr(d->work_path.ptr, '/') + 1) == 0)
+            return name;
+    }
+    return NULL;
+}
+
+/* The command removes our own unused state first, because mv would move the old one into it. */
+static int refuse_misnamed_state(const struct destination *d, const char *name, struct err *e)
+{
+    struct buf from = {0}, to = {0};
+    char *path = mem_printf("%s/%s", d->path.ptr, name);
+
+    shell_word(&from, span_of(path));
+    shell_word(&to, buf_as_span(&d->work_path));
+    err_set(e, ERR_USAGE,
+            "holds a state under another name. If this directory had that name before, rename the "
+            "state: rm -r %s && mv %s %s",
+            buf_cstr(&to), buf_cstr(&from), buf_cstr(&to));
+    mem_free(path);
+    buf_fini(&from);
+    buf_fini(&to);
+    return ERR_USAGE;
+}
+
 static int refuse_strangers(const struct destination *d, const struct files *files, struct err *e)
 {
     int rc = written_names_check(d->spared.written, buf_as_span(&files->paths), e);
@@ -181,14 +222,15 @@ static int refuse_strangers(const struct destination *d, const struct files *fil
     if (rc == 0)
         return 0;
 
-    char *inner_state = mem_printf("%s%s", d->path.ptr, strrchr(d->work_path.ptr, '/'));
+    const char *inner_state = find_inner_state(d, &files->paths);
 
-    if (d->spared.state == NULL && access(inner_state, F_OK) == 0)
+    if (inner_state != NULL && d->spared.state != NULL && json_object_size(d->spared.written) == 0)
+        return refuse_misnamed_state(d, inner_state, e);
+    if (inner_state != NULL && d->spared.state == NULL)
         err_add(e, ". The destination holds a state, so it may need to be the --state-dir");
     else if (destination_can_lose_state(d))
         err_add(e, ". If an earlier container wrote it, empty the volume once, and keep the state "
                    "in it with --state-dir");
-    mem_free(inner_state);
     return rc;
 }
 

@@ -1,5 +1,6 @@
 /* Finds and locks the state of a destination: see destination.h. */
 #include "base/durable_file.h"
+#include "client/program/shell.h"
 #include "client/tree/key_path.h"
 #include "deliver/destination/destination_priv.h"
 #include "deliver/destination/directory_lock.h"
@@ -19,6 +20,31 @@
 #define STAGE          "new"
 #define RECORD         "destination"
 
+/* Whoever can write the state chooses the files that pull goes back to. The commands cover the
+ * stage too, because the usual cause is a chown -R or chmod -R of a volume. */
+static int check_trust(const struct stat *status, const char *state_path, struct err *e)
+{
+    struct buf word = {0};
+    int rc = 0;
+
+    shell_word(&word, span_of(state_path));
+
+    const char *state = buf_cstr(&word);
+
+    if (status->st_uid != geteuid())
+        rc = err_set(e, ERR_USAGE,
+                     "the state of pull belongs to user %u, but pull runs as user %u. Run pull as "
+                     "user %u, or, if you trust that user, run as root: chown -R %u %s",
+                     status->st_uid, geteuid(), status->st_uid, geteuid(), state);
+    else if ((status->st_mode & S_IWOTH) != 0)
+        rc = err_set(e, ERR_USAGE,
+                     "the state of pull must have mode 700, but all users can write to it. If you "
+                     "trust them, run: chmod 700 %s %s/" STAGE,
+                     state, state);
+    buf_fini(&word);
+    return rc;
+}
+
 /* Kubernetes opens all directories of a volume to a group. We close ours again, but trust none that
  * everybody could write to. */
 int destination_keep_private(int dir, const char *path, struct err *e)
@@ -27,8 +53,8 @@ int destination_keep_private(int dir, const char *path, struct err *e)
 
     if (fstat(dir, &status) != 0)
         return err_sys(e, errno, "open %s", path);
-    if (status.st_uid != geteuid() || (status.st_mode & S_IWOTH) != 0)
-        return err_set(e, ERR_USAGE, "%s must belong to this user and have mode 700", path);
+    if (check_trust(&status, path, e) != 0)
+        return ERR_USAGE;
     if ((status.st_mode & NOT_PRIVATE) != 0 &&
         fchmod(dir, status.st_mode & ALLPERMS & ~NOT_PRIVATE) != 0)
         return err_sys(e, errno, "set mode 700 for %s", path);
@@ -112,9 +138,20 @@ static int locate(struct destination *d, const char *path, char parent[PATH_MAX]
 static int open_private_directory(int dir, const char *name, const char *path, int *fd,
                                   struct err *e)
 {
+    struct stat status;
+
     if (mkdirat(dir, name, S_IRWXU) == 0 || errno == EEXIST)
         *fd = openat(dir, name, OPEN_DIRECTORY);
-    return *fd < 0 ? err_sys(e, errno, "open %s", path) : destination_keep_private(*fd, path, e);
+    if (*fd >= 0)
+        return destination_keep_private(*fd, path, e);
+
+    int rc = err_sys(e, errno, "open %s", path);
+
+    /* Only root can open the state of another user. */
+    if (rc == -EACCES && fstatat(dir, name, &status, AT_SYMLINK_NOFOLLOW) == 0 &&
+        check_trust(&status, path, e) != 0)
+        return ERR_USAGE;
+    return rc;
 }
 
 static int refuse_locked(struct err *e)

@@ -7,7 +7,7 @@ import subprocess
 import sys
 
 from lib.background import Background
-from lib.harness import Skipped, run, wait_for
+from lib.harness import Skipped, needs, run, wait_for
 from system.pull.machine import RELOAD, REPORT, Machine, content
 from system.pull.service import SHORT, Service
 
@@ -144,6 +144,57 @@ def test_next_container_goes_on_in_a_volume():
         wanted = "Warning: one/dest: is a mount point", "earlier container", "same mount", "Read-only file system"
         assert all(any(words in line and "--state-dir" in line for line in loud.splitlines()) for words in wanted), text
         assert "Warning" not in quiet and sorted(os.listdir(m.home / "volume")) == [STATE, "b"] and os.listdir(m.home / "one") == ["dest"]
+
+
+def follow_advice(error, start):
+    """Runs the command that ends the error, and begins with START."""
+    subprocess.run(start + error.split(": " + start)[1], shell=True, check=True)
+
+
+def test_advice_after_chown_or_chmod_of_a_volume_works():
+    if os.geteuid() != 0:
+        raise Skipped("only root can give files away")
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.pull(*INSIDE)
+        for command, argument in ("chown", "4242:4242"), ("chmod", "777"):
+            subprocess.run([command, "-R", argument, m.dest], check=True)
+            m.store({"a": command})
+            follow_advice(m.pull(*INSIDE, status=1).stderr, command)
+            m.pull(*INSIDE)
+            assert delivered(m) == {"a": command.encode()} and (m.dest / "a").stat().st_uid == 4242
+
+
+def test_state_that_cannot_be_opened_names_its_owner():
+    needs("setpriv")
+    if os.geteuid() != 0:
+        raise Skipped("only root can give files away")
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.pull(*INSIDE)
+        os.chown(m.dest / STATE, 4242, 4242)
+        words = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search", *m.ctl_words("pull", *INSIDE, "/web", "dest")]
+        with Background(words, cwd=m.home) as pull:
+            assert pull.ended() == 1 and "Run pull as user 4242" in pull.text()
+
+
+def test_advice_for_a_volume_under_another_name_works():
+    with Machine() as m:
+        m.store({"-first": "1", "a": "good"})
+        m.ctl("pull", "--state-dir", "before", "/web", "before")
+        (m.home / "before").rename(m.dest)
+        m.store({"a": "new"})
+        assert "may need to be the --state-dir" in m.pull(status=1).stderr
+        error = m.pull(*INSIDE, status=1).stderr
+        assert "rename the state" in error and "--exclude" not in error, error
+        (m.dest / "before").touch()  # now it looks like the state of another pull, which must keep it
+        assert "was not written by pull" in m.pull(*INSIDE, status=1).stderr
+        (m.dest / "before").unlink()
+        follow_advice(error, "rm -r")
+        m.pull(*INSIDE)
+        assert delivered(m) == {"-first": b"1", "a": b"new"}
+        (m.dest / ".other.copse").mkdir()  # no advice removes a state that is in use
+        assert "was not written by pull" in m.pull(*INSIDE, status=1).stderr
 
 
 def test_state_on_another_mount_is_refused():
