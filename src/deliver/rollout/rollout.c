@@ -91,8 +91,10 @@ static void look_until_final(struct rollout *run)
 {
     struct rollout_states *r = &run->states;
     bool shows_progress = r->end_ms != 0 && isatty(STDERR_FILENO);
+    json_t *seen_failures = json_object();
 
     while (look(run)) {
+        rollout_print_new_failures(r, seen_failures);
         if (shows_progress)
             rollout_print_progress(r);
         clock_sleep_ms(num_min(PAUSE_MS, num_excess(r->end_ms, clock_mono_ms())));
@@ -104,6 +106,7 @@ static void look_until_final(struct rollout *run)
     }
     if (shows_progress)
         fputs("\r\033[K", stderr);
+    json_decref(seen_failures);
 }
 
 /* ---- the command ---- */

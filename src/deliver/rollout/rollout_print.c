@@ -236,6 +236,28 @@ void rollout_print_machines(const struct rollout_states *r)
         print_remarks(r);
 }
 
+void rollout_print_new_failures(const struct rollout_states *r, json_t *seen)
+{
+    struct buf line = {0};
+
+    for (size_t i = 0; i < r->count; i++) {
+        const struct rollout_machine *machine = &r->machines[i];
+        bool has_failed = rollout_is_now(machine, REPORT_FAILED);
+
+        if (!has_failed && !rollout_is_now(machine, REPORT_UNHEALTHY))
+            continue;
+        buf_clear(&line);
+        add_between(&line, "Note: still waiting, but ", machine->name,
+                    has_failed ? " has failed" : " is unhealthy");
+        add_between(&line, ": ", machine->reason, "");
+        if (json_object_get(seen, buf_cstr(&line)) != NULL)
+            continue;
+        CP_ASSERT(json_object_set_new_nocheck(seen, line.ptr, json_true()) == 0);
+        fprintf(stderr, "%s%s\n", isatty(STDERR_FILENO) ? "\r\033[K" : "", line.ptr);
+    }
+    buf_fini(&line);
+}
+
 void rollout_print_progress(const struct rollout_states *r)
 {
     struct buf line = {0};

@@ -131,9 +131,9 @@ def rollout(site, *words, status=5):
 
 
 @contextlib.contextmanager
-def waiting_rollout(site, *words):
+def waiting_rollout(site, *words, **how):
     """A rollout that has looked at the reports, and has decided to wait."""
-    with Background(site.words("--debug", "rollout", "--wait", "1h", *words)) as waiting:
+    with Background(site.words("--debug", "rollout", "--wait", "1h", *words), **how) as waiting:
         waiting.says("/v2/watch")
         yield waiting
 

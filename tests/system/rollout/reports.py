@@ -82,6 +82,22 @@ def test_wait_ends_at_a_failure_on_the_newest_change():
         assert "needs --wait" in site.ctl("rollout", "--fail-fast", status=1).stderr
 
 
+def test_wait_prints_each_failure_once():
+    with Member() as m, Site(m) as site:
+        good = pull_once(site, "m")
+        store(site, "m", dict(good, state="failed", error="the check failed"))
+        with open(site.dir / "out", "w+") as out, waiting_rollout(site, stdout=out) as waiting:
+            waiting.says("Note: still waiting, but m has failed: the check failed\n")
+            store(site, "n", dict(good, state="unhealthy", error="no", unhealthy={"reason": "it is down", "since": 86400}))
+            waiting.says("but n is unhealthy: it is down\n")
+            store(site, "m", dict(good, state="failed", error="the reload failed"))
+            waiting.says("but m has failed: the reload failed\n")
+            for name in "m", "n":
+                store(site, name, good)
+            assert waiting.ended() == 0 and waiting.text().count("still waiting") == 3
+        assert (site.dir / "out").read_text() == "m {0} current\nn {0} current\n".format(good["index"])
+
+
 def test_unhealthy_is_shown_and_ends_no_wait():
     with Member() as m, Site(m) as site:
         good = dict(pull_once(site, "m"), heartbeat=3600)
