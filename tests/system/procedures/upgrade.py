@@ -6,9 +6,8 @@ from system.week.systemd_machines import on, sh
 OWN_DIRECTORY = "/var/lib/copse/own"
 
 
-def print_settings(_, steps, member, data_dir=OWN_DIRECTORY):
-    steps.cast(m1=member)
-    printed = steps.type()[member.host].splitlines()
+def check_settings(outputs, member, data_dir=OWN_DIRECTORY):
+    printed = outputs[member.host].splitlines()
     assert "data-dir: " + data_dir in printed, printed
     assert {"advertise-client-urls: " + member.client_url, "address: " + member.host} & set(printed), printed
 
@@ -20,9 +19,9 @@ def install(site, steps, archive):
     for member in site.random.sample(site.members, len(site.members)):
         steps.cast(m1=member)
         steps.type(2)
-        steps.follow(3, print_settings, member)
+        check_settings(steps.type(3), member)
         steps.type(4, 5)
-    steps.type(6, 7, 8)
+    assert "/written" in steps.type(6, 7, 8, 9)[ADMIN]
     for host, unit in (MACHINE, "copse-pull@web"), (MACHINE, "copse-register@web"), *((m.host, "copse") for m in site.members):
         assert on(host, "sha256sum </proc/$(systemctl show -P MainPID %s)/exe" % unit) == sh("cat expected"), (host, unit)
 
@@ -43,13 +42,16 @@ def go_back(site, steps):
     steps.cast(texts={"DATA-DIR": OWN_DIRECTORY, "http://0.0.0.0": site.members[0].client_url.split(":")[0] + "://0.0.0.0"},
                conditions={"if it has `address`": lambda host: succeeds(host, "grep -s ^COPSE_ADDRESS= /etc/default/copse"),
                            "if it has `join`": lambda host: succeeds(host, "grep -s ^COPSE_JOIN= /etc/default/copse")})
-    steps.follow(1, print_settings)
+    settings = steps.type(1)
+    for member in site.members:
+        check_settings(settings, member)
     steps.type(2)
-    steps.follow(3, install, "copse-1.3.0.tar.gz")
-    assert "/written" in steps.type(4)[ADMIN]
+    with Steps(site, "upgrade") as downgrade:
+        install(site, downgrade, "copse-1.3.0.tar.gz")
     site.check()
     with Steps(site, "upgrade") as upgrade:
         install(site, upgrade, "copse.tar.gz")
     move_data(site, "mv own/member .; rm -r own; sed -i '\\|%s|d' /etc/default/copse %s" % (OWN_DIRECTORY, file))
     with Steps(site, "print-settings") as printing:
-        print_settings(site, printing, site.members[0], "/var/lib/copse")
+        printing.cast(m1=site.members[0])
+        check_settings(printing.type(), site.members[0], "/var/lib/copse")
