@@ -3,12 +3,12 @@
 #include "base/proto/compat.h"
 #include "cluster/consensus/consensus.h"
 #include "server/clients/http_server.h"
-#include "server/serve/options.h"
 
 #include <crypt.h>
 #include <curl/curl.h>
 #include <gnutls/gnutls.h>
 #include <jansson.h>
+#include <yaml.h>
 
 /* The build passes it. */
 #ifndef COPSE_COMMIT
@@ -32,7 +32,7 @@ void version_print(FILE *out)
             consensus_library_version(), jansson_version_str());
     fprintf(out, "libcurl %s (%s)\nGnuTLS %s\nlibyaml %s\n" CRYPT_VERSION "\n", curl->version,
             curl->ssl_version != NULL ? curl->ssl_version : "no TLS", gnutls_check_version(NULL),
-            options_yaml_version());
+            yaml_get_version_string());
 #ifdef COPSE_STATIC
     fprintf(out, "\nstatic, with these packages of Debian:\n" COPSE_STATIC);
 #endif
