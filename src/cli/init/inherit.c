@@ -1,60 +1,80 @@
 #include "cli/init/inherit.h"
 
-#include "base/mem.h"
 #include "cli/init/settings.h"
+#include "cli/init/yaml_edit.h"
 
 #include <ctype.h>
 
-struct setting {
-    struct span key, value; /* the value includes the indented lines and list items that follow */
+struct key {
+    struct span section, name;
 };
 
-/* Returns false at the end of the file. */
-static bool next_setting(struct span *rest, struct setting *s)
-{
-    *s = (struct setting){0};
-    while (rest->len > 0 && (s->key.len == 0 || strchr(" -#\n", rest->ptr[0]) != NULL)) {
-        struct span line = span_cut(rest, '\n');
+/* The server also takes these settings of init in etcd's sections, but not in both places. */
+static const struct alias {
+    const char *name, *section, *name_in_section;
+} aliases[] = {
+    {"cert-file", "client-transport-security", "cert-file"},
+    {"key-file", "client-transport-security", "key-file"},
+    {"peer-cert-file", "peer-transport-security", "cert-file"},
+    {"peer-key-file", "peer-transport-security", "key-file"},
+    {"peer-trusted-ca-file", "peer-transport-security", "trusted-ca-file"},
+    {"peer-cert-allowed-cn", "peer-transport-security", "allowed-cn"},
+};
 
-        if (line.len == 0 || line.ptr[0] == '#')
-            continue;
-        if (s->key.len > 0) {
-            s->value.len = (size_t)(line.ptr + line.len - s->value.ptr);
-        } else if (strchr(" -", line.ptr[0]) == NULL && span_contains(line, SPAN(":"))) {
-            s->key = span_cut(&line, ':');
-            s->value = span_make(s->key.ptr + s->key.len + 1, line.len);
-        }
-    }
-    if (span_starts(s->value, SPAN(" ")))
-        s->value = span_from(s->value, 1);
-    return s->key.len > 0;
+static struct key key_of(const struct yaml_setting *s)
+{
+    struct key key = {buf_as_span(&s->section), buf_as_span(&s->name)};
+
+    for (const struct alias *a = aliases; a < aliases + CP_COUNT(aliases); a++)
+        if (span_eq(key.section, span_of(a->section)) &&
+            span_eq(key.name, span_of(a->name_in_section)))
+            return (struct key){SPAN(""), span_of(a->name)};
+    return key;
 }
 
-/* Returns the value, or nothing if the file lacks the key. */
-static struct span value_of(const struct buf *yaml, struct span key)
+/* Returns NULL if the file has no value for the key. */
+static const struct buf *value_of(const struct settings_yaml *yaml, struct key key)
 {
-    struct span rest = buf_as_span(yaml), value = SPAN("");
+    const struct yaml_setting *s = settings_yaml_find(yaml, key.section, key.name);
 
-    for (struct setting s; next_setting(&rest, &s);)
-        if (span_eq(s.key, key))
-            value = s.value;
-    return value;
+    for (const struct alias *a = aliases; a < aliases + CP_COUNT(aliases); a++)
+        if (s == NULL && key.section.len == 0 && span_eq(key.name, span_of(a->name)))
+            s = settings_yaml_find(yaml, span_of(a->section), span_of(a->name_in_section));
+    return s != NULL && s->kind == YAML_SETTING_VALUE ? &s->value : NULL;
+}
+
+static bool is_same(const struct buf *a, const struct buf *b)
+{
+    return a == NULL || b == NULL ? a == b : span_eq(buf_as_span(a), buf_as_span(b));
+}
+
+/* Reads a text that init has just written. */
+static struct settings_yaml read_own(const struct buf *text)
+{
+    struct settings_yaml yaml;
+    int rc = settings_yaml_read(&yaml, "", buf_as_span(text), NULL);
+
+    CP_ASSERT(rc == 0);
+    return yaml;
 }
 
 /* Whether this member still has what init writes for the key. Each run gives another hash. */
-static bool is_unedited(const struct sibling *other, struct span key)
+static bool is_unedited(const struct sibling *other, struct key key)
 {
-    struct buf original = {0};
+    const struct buf *value = value_of(&other->yaml, key);
+    struct buf text = {0};
 
-    if (span_eq(key, SPAN("auth-root-hash")))
-        return value_of(&other->yaml, key).len > 0;
-    settings_member(&original, other->member, "");
-    settings_set_urls(&original, other->member);
+    if (key.section.len == 0 && span_eq(key.name, SPAN("auth-root-hash")))
+        return value != NULL && value->len > 0;
+    settings_member(&text, other->member, "");
+    settings_set_urls(&text, other->member);
 
-    bool is_same = span_eq(value_of(&original, key), value_of(&other->yaml, key));
+    struct settings_yaml original = read_own(&text);
+    bool is_original = is_same(value_of(&original, key), value);
 
-    buf_fini(&original);
-    return is_same;
+    settings_yaml_fini(&original);
+    buf_fini(&text);
+    return is_original;
 }
 
 static bool has_word(struct span text, const char *word)
@@ -71,68 +91,70 @@ static bool has_word(struct span text, const char *word)
 
 /* Whether the other member's setting would be wrong for `m`, even if nobody has another value. */
 static bool is_personal(const struct planned_member *m, const struct planned_member *other,
-                        bool is_only_other, const struct setting *s)
+                        bool is_only_other, struct span name, struct span value)
 {
     static const char *const keys[] = {"address", "client-urls", "peer-urls", "force-new-cluster"};
 
     for (size_t i = 0; i < CP_COUNT(keys); i++)
-        if (span_contains(s->key, span_of(keys[i])))
+        if (span_contains(name, span_of(keys[i])))
             return true;
-    if (is_only_other && (has_word(s->value, other->name) || has_word(s->value, other->at.host)))
+    if (is_only_other && (has_word(value, other->name) || has_word(value, other->at.host)))
         return true;
     return strcmp(m->at.host, other->at.host) == 0 &&
-           (has_word(s->key, "dir") || has_word(s->key, "urls"));
+           (has_word(name, "dir") || has_word(name, "urls"));
 }
 
-static void add_name(struct buf *names, struct span key)
+static void add_name(struct buf *names, struct key key)
 {
-    for (struct span rest = buf_as_span(names); rest.len > 0; rest = span_from(rest, rest.len > 0))
-        if (span_eq(span_cut(&rest, ','), key))
-            return;
-    buf_printf(names, "%s%.*s", names->len > 0 ? ", " : "", (int)key.len, key.ptr);
+    buf_span(names, span_of(names->len > 0 ? ", " : ""));
+    buf_span(names, key.section);
+    buf_span(names, span_of(key.section.len > 0 ? "." : ""));
+    buf_span(names, key.name);
 }
 
 static void inherit(struct inheritance *result, struct buf *yaml, const struct planned_member *m,
-                    const struct sibling *others, size_t n, struct span key)
+                    const struct sibling *others, size_t n, struct key key)
 {
-    const struct setting first = {key, value_of(&others[0].yaml, key)};
+    const struct buf *first = value_of(&others[0].yaml, key);
+    struct span value = first != NULL ? buf_as_span(first) : SPAN("");
     bool is_edited = false, is_shared = true;
 
-    if (span_eq(key, SPAN("name")) || span_starts(key, SPAN("initial-cluster")))
+    if (span_eq(key.name, SPAN("name")) || span_starts(key.name, SPAN("initial-cluster")))
         return;
     for (const struct sibling *other = others; other < others + n; other++) {
         is_edited = is_edited || !is_unedited(other, key);
-        is_shared = is_shared && span_eq(value_of(&other->yaml, key), first.value) &&
-                    !is_personal(m, other->member, n == 1, &first);
+        is_shared = is_shared && is_same(value_of(&other->yaml, key), first) &&
+                    !is_personal(m, other->member, n == 1, key.name, value);
     }
     if (!is_edited)
         return;
     add_name(is_shared ? &result->taken : &result->differing, key);
-    if (is_shared) {
-        char *start = mem_printf("%.*s:", (int)key.len, key.ptr);
-        struct buf value = {0};
-
-        buf_span(&value, first.value);
-        settings_set_line(yaml, start, &value);
-        mem_free(start);
-    }
+    if (is_shared && first != NULL)
+        yaml_edit_set(yaml, key.section, key.name, value);
+    else if (is_shared)
+        yaml_edit_delete(yaml, key.name);
 }
 
 struct inheritance inherit_settings(struct buf *yaml, const struct planned_member *m,
                                     const struct sibling *others, size_t n)
 {
     struct inheritance result = {0};
-    struct buf all = {0};
+    struct settings_yaml own = read_own(yaml);
 
     /* The keys of the new file count too, because the others may all lack one. */
-    buf_span(&all, buf_as_span(yaml));
-    for (size_t i = 0; i < n; i++)
-        buf_printf(&all, "\n%.*s", (int)others[i].yaml.len, others[i].yaml.ptr);
+    for (size_t i = 0; i < own.n && n > 0; i++)
+        inherit(&result, yaml, m, others, n, key_of(&own.settings[i]));
+    for (const struct sibling *other = others; other < others + n; other++)
+        for (size_t i = 0; i < other->yaml.n; i++) {
+            struct key key = key_of(&other->yaml.settings[i]);
+            bool is_new =
+                other->yaml.settings[i].kind == YAML_SETTING_VALUE && value_of(&own, key) == NULL;
 
-    struct span rest = buf_as_span(&all);
-
-    for (struct setting s; n > 0 && next_setting(&rest, &s);)
-        inherit(&result, yaml, m, others, n, s.key);
-    buf_fini(&all);
+            for (const struct sibling *earlier = others; earlier < other; earlier++)
+                is_new = is_new && value_of(&earlier->yaml, key) == NULL;
+            if (is_new)
+                inherit(&result, yaml, m, others, n, key);
+        }
+    settings_yaml_fini(&own);
     return result;
 }

@@ -3,12 +3,13 @@
  * Pure. */
 #pragma once
 
+#include "base/settings_yaml.h"
 #include "cli/init/member_list.h"
 
-/* Another member, and the text of its copse.yaml. */
+/* Another member, and its copse.yaml. */
 struct sibling {
     const struct planned_member *member;
-    struct buf yaml;
+    struct settings_yaml yaml;
 };
 
 /* Names of settings, separated by commas. The caller frees both. */

@@ -162,6 +162,33 @@ static int hash_saved_password(struct init *in, struct err *e)
     return rc;
 }
 
+/* Reads the text of a member's copse.yaml. Call settings_yaml_fini in any case. */
+static int read_yaml(const struct init *in, const char *member, const struct buf *text,
+                     struct settings_yaml *yaml, struct err *e)
+{
+    char *path = mem_printf("%s/%s/copse.yaml", in->folder.path, member);
+    int rc = settings_yaml_read(yaml, path, buf_as_span(text), e);
+
+    if (rc == 0 && yaml->n == 0)
+        rc = err_set(e, ERR_USAGE, "%s has no settings", path);
+    if (rc != 0)
+        err_add(e, ". Correct the file, or copy it back from the member");
+    mem_free(path);
+    return rc;
+}
+
+/* Edits leave a text alone that cannot be read, so this check after them also finds the user's
+ * mistakes. */
+static int check_edited(const struct init *in, const char *member, const struct buf *text,
+                        struct err *e)
+{
+    struct settings_yaml yaml;
+    int rc = read_yaml(in, member, text, &yaml, e);
+
+    settings_yaml_fini(&yaml);
+    return rc;
+}
+
 /* Members whose copse.yaml the user has moved away are left out. */
 static int inherit_from_others(struct init *in, const struct planned_member *m, struct buf *yaml,
                                struct err *e)
@@ -172,10 +199,16 @@ static int inherit_from_others(struct init *in, const struct planned_member *m, 
     int rc = 0;
 
     for (size_t i = 0; i < list->n && rc == 0; i++) {
-        if (!has_file(in, &list->members[i], "copse.yaml"))
+        const struct planned_member *other = &list->members[i];
+        struct buf text = {0};
+
+        if (!has_file(in, other, "copse.yaml"))
             continue;
-        others[n].member = &list->members[i];
-        rc = folder_read(&in->folder, list->members[i].name, "copse.yaml", &others[n++].yaml, e);
+        others[n].member = other;
+        rc = folder_read(&in->folder, other->name, "copse.yaml", &text, e);
+        if (rc == 0)
+            rc = read_yaml(in, other->name, &text, &others[n++].yaml, e);
+        buf_fini(&text);
     }
 
     struct inheritance got = inherit_settings(yaml, m, others, rc == 0 ? n : 0);
@@ -193,7 +226,7 @@ static int inherit_from_others(struct init *in, const struct planned_member *m, 
     buf_fini(&got.taken);
     buf_fini(&got.differing);
     while (n > 0)
-        buf_fini(&others[--n].yaml);
+        settings_yaml_fini(&others[--n].yaml);
     return rc;
 }
 
@@ -227,6 +260,8 @@ static int plan_member(struct init *in, size_t number, struct err *e)
                          c->before.n > 0);
     if (lacks_yaml && inherit_from_others(in, m, yaml, e) != 0)
         return e->code;
+    if (check_edited(in, m->name, yaml, e) != 0)
+        return e->code;
     /* The steps copy nothing to a survivor, so a new key here would not be the one that it has. */
     if (c->kind == CHANGE_REBUILD && number == 0 && !change_is_new_address(c, m))
         return 0;
@@ -244,6 +279,7 @@ static int plan_outgrown_member(struct init *in, struct err *e)
 
     if (rc == 0) {
         settings_set_cluster(&yaml, list, list->n, true);
+        rc = check_edited(in, name, &yaml, e);
         buf_span(folder_plan(&in->folder, name, "copse.yaml", FILE_REPLACED_SECRET),
                  buf_as_span(&yaml));
     }

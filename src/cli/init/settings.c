@@ -1,7 +1,10 @@
 #include "cli/init/settings.h"
 
 #include "cli/init/certificates.h"
+#include "cli/init/yaml_edit.h"
 #include "client/program/shell.h"
+
+#define ENDPOINTS "export COPSE_ENDPOINTS="
 
 void settings_path(struct buf *out, const char *dir, const char *subfolder, const char *name)
 {
@@ -21,31 +24,10 @@ void settings_path(struct buf *out, const char *dir, const char *subfolder, cons
     buf_printf(out, "/%s%s%s", subfolder, subfolder[0] != '\0' ? "/" : "", name);
 }
 
-void settings_set_line(struct buf *text, const char *key, struct buf *value)
+/* Frees `value`. */
+static void set(struct buf *yaml, const char *name, struct buf *value)
 {
-    struct buf before = *text;
-    bool is_yaml = strchr(key, ':') != NULL, is_set = false, in_old_value = false;
-    const char *gap = is_yaml ? " " : "";
-
-    *text = (struct buf){0};
-    for (struct span rest = buf_as_span(&before); rest.len > 0;) {
-        struct span line = span_cut(&rest, '\n');
-
-        if (span_starts(line, span_of(key))) {
-            if (value->len > 0)
-                buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
-            is_set = true;
-            in_old_value = is_yaml;
-        } else if (line.len == 0 || line.ptr[0] == '#') {
-            buf_printf(text, "%.*s\n", (int)line.len, line.ptr);
-        } else if (!in_old_value || (line.ptr[0] != ' ' && line.ptr[0] != '-')) {
-            buf_printf(text, "%.*s\n", (int)line.len, line.ptr);
-            in_old_value = false;
-        }
-    }
-    if (!is_set && value->len > 0)
-        buf_printf(text, "%s%s%s\n", key, gap, buf_cstr(value));
-    buf_fini(&before);
+    yaml_edit_set(yaml, SPAN(""), span_of(name), buf_as_span(value));
     buf_fini(value);
 }
 
@@ -72,14 +54,14 @@ static void set_urls(struct buf *yaml, const struct planned_member *m, enum memb
 
     member_address_listen_url(&listen, &m->at, port, true);
     planned_member_url(&advertise, m, port);
-    settings_set_line(yaml, listen_key, &listen);
-    settings_set_line(yaml, advertise_key, &advertise);
+    set(yaml, listen_key, &listen);
+    set(yaml, advertise_key, &advertise);
 }
 
 void settings_set_urls(struct buf *yaml, const struct planned_member *m)
 {
-    set_urls(yaml, m, CLIENT_PORT, "listen-client-urls:", "advertise-client-urls:");
-    set_urls(yaml, m, PEER_PORT, "listen-peer-urls:", "initial-advertise-peer-urls:");
+    set_urls(yaml, m, CLIENT_PORT, "listen-client-urls", "advertise-client-urls");
+    set_urls(yaml, m, PEER_PORT, "listen-peer-urls", "initial-advertise-peer-urls");
 }
 
 void settings_set_cluster(struct buf *yaml, const struct member_list *list, size_t n, bool exists)
@@ -91,8 +73,8 @@ void settings_set_cluster(struct buf *yaml, const struct member_list *list, size
         planned_member_url(&members, &list->members[i], PEER_PORT);
     }
     buf_span(&state, span_of(exists ? "existing" : "new"));
-    settings_set_line(yaml, "initial-cluster:", &members);
-    settings_set_line(yaml, "initial-cluster-state:", &state);
+    set(yaml, "initial-cluster", &members);
+    set(yaml, "initial-cluster-state", &state);
 }
 
 void settings_shell(struct buf *env, const char *dir)
@@ -107,10 +89,23 @@ void settings_shell(struct buf *env, const char *dir)
 
 void settings_set_endpoints(struct buf *env, const struct member_list *list)
 {
-    struct buf quoted = {0};
+    struct buf before = *env, line = {0};
+    bool is_set = false;
 
-    buf_char(&quoted, '\'');
-    member_list_client_urls(&quoted, list);
-    buf_char(&quoted, '\'');
-    settings_set_line(env, "export COPSE_ENDPOINTS=", &quoted);
+    buf_lit(&line, ENDPOINTS "'");
+    member_list_client_urls(&line, list);
+    buf_char(&line, '\'');
+    *env = (struct buf){0};
+    for (struct span rest = buf_as_span(&before); rest.len > 0;) {
+        struct span old = span_cut(&rest, '\n');
+        bool is_replaced = span_starts(old, SPAN(ENDPOINTS));
+
+        buf_span(env, is_replaced ? buf_as_span(&line) : old);
+        buf_char(env, '\n');
+        is_set = is_set || is_replaced;
+    }
+    if (!is_set)
+        buf_printf(env, "%s\n", buf_cstr(&line));
+    buf_fini(&before);
+    buf_fini(&line);
 }

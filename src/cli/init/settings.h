@@ -9,12 +9,8 @@
     "# The unit copse.service reads this file in /etc/copse.\n"                                    \
     "COPSE_CONFIG_FILE=/etc/copse/copse.yaml\n"
 
-/* Gives each line that begins with `key` this value, or appends such a line. In YAML, where a key
- * ends in a colon, the old value includes the indented lines and list items after it. An empty
- * value deletes those lines. Frees `value`. */
-void settings_set_line(struct buf *text, const char *key, struct buf *value);
-
-/* Appends the lines of copse.yaml that never change. The next two functions set the others. */
+/* Appends the lines of copse.yaml that never change. The next two functions set the others, unless
+ * the text cannot be read (yaml_edit.h). */
 void settings_member(struct buf *yaml, const struct planned_member *m, const char *root_hash);
 void settings_set_urls(struct buf *yaml, const struct planned_member *m);
 /* The cluster consists of the first `n` members of `list`. */

@@ -2,6 +2,7 @@
 # suites: address
 """What copse init writes, refuses and leaves alone."""
 import glob
+import json
 import os
 import pathlib
 import re
@@ -199,6 +200,10 @@ def test_without_the_option_the_first_member_can_still_create_the_cluster(top):
     assert "state: new" in contents(top)["p/a/copse.yaml"]
     subprocess.run(edit, shell=True, cwd=top, check=True)
     assert "state: existing" in contents(top)["p/a/copse.yaml"]
+    for before in "  initial-cluster-state: new", "'initial-cluster-state' : 'new'  # why", '{"name": "new", "initial-cluster-state": "new"}':
+        pathlib.Path(top, "p/a/copse.yaml").write_text(before, "ascii")
+        subprocess.run(edit, shell=True, cwd=top, check=True)
+        assert contents(top)["p/a/copse.yaml"] == "existing".join(before.rsplit("new", 1))
 
 
 def test_a_new_member_gets_the_settings_that_the_others_share(top):
@@ -218,7 +223,7 @@ def test_a_new_member_gets_the_settings_that_the_others_share(top):
     edit("b", "max-memory: 2G\n" + shared, without="cert-file: cert.pem\nkey-file: key.pem\n")
     said, yaml = added("c", "--add", "c=j")
     assert said == ["cert-file, key-file, trusted-ca-file, cors", "max-memory, log-level"], said
-    assert "\ntrusted-ca-file: ca.pem\n" in yaml and re.search(r"\ncors: ?\n- one\n\n- two\n", yaml) and not re.search(r"max-memory|\nkey-file", yaml), yaml
+    assert "\ntrusted-ca-file: ca.pem\n" in yaml and "\ncors: one,two\n" in yaml and not re.search(r"max-memory|\nkey-file", yaml), yaml
     assert re.findall(r"^cert-file: (.*)", yaml, re.M) == ["public.pem"] and "\nadvertise-client-urls: https://j:2379\n" in yaml, yaml
     os.remove(top + "/p/c/copse.yaml")
     assert added("c", "--replace", "c")[0] == said
@@ -235,6 +240,94 @@ def test_a_new_member_gets_nothing_that_belongs_to_the_only_other(top):
             yaml.write("data-dir: /srv/copse\nlisten-metrics-urls: http://h:9379\nforce-new-cluster: true\ncrl-file: /etc/a.crl\n")
         assert "listen-metrics-urls, force-new-cluster, crl-file\n" in init(top, directory, "--add", "b=" + host).stdout
         assert re.findall(r"^(data-dir|listen-metrics|force|crl)", contents(top)[directory + "/b/copse.yaml"], re.M) == expected
+
+
+def block(settings, line="{}: {}\n", indent=""):
+    return "".join(indent + line.format(*pair) for pair in settings.items())
+
+
+def with_lists(settings, form):
+    return block({name: form(value.split(",")) for name, value in settings.items()})
+
+
+def with_sections(settings):
+    """As in etcd's sample file."""
+    rest, sections = dict(settings), {"client": {}, "peer": {}}
+    for name in "cert-file", "key-file", "trusted-ca-file", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-cert-allowed-cn":
+        sections["peer" if "peer" in name else "client"][name.removeprefix("peer-").replace("cert-allowed", "allowed")] = rest.pop(name)
+    return block(rest) + "".join("%s-transport-security:\n%s" % (side, block(inner, indent="  ")) for side, inner in sections.items())
+
+
+LAYOUTS = {
+    "plain": block,
+    "indented": lambda settings: block(settings, indent="    "),
+    "Windows": lambda settings: "\ufeff" + block(settings, "{}: {}\r\n", "  "),
+    "mixed line ends": lambda settings: "\n" + block(settings, "{}: {}\r\n"),
+    "quotes": lambda settings: block(settings, "'{}' : \"{}\"\n"),
+    "comments": lambda settings: block(settings, "# {0}: größer \U0001f333\n{0}: {1}  # {0}: no\n"),
+    "markers": lambda settings: "%YAML 1.1\n---\n" + block(settings, indent=" ") + "...\n# the end",
+    "block scalars": lambda settings: block(settings, "{}: >-\n  {}\n\n"),
+    "lists": lambda settings: with_lists(settings, lambda items: "".join("\n- " + item for item in items)),
+    "lists in brackets": lambda settings: with_lists(settings, json.dumps),
+    "braces": lambda settings: "{\n" + block(settings, "{}: '{}',  # why\n") + "}",
+    "JSON": json.dumps,
+    "sections": with_sections,
+}
+
+
+def settings_of(top, member):
+    """What the server reads in the member's copse.yaml. Each run of init gives another hash."""
+    done = forks.run([os.environ["COPSE"], "serve", "--config-file", "copse.yaml", "--print-config"], environment(), cwd=os.path.join(top, member))
+    assert done.returncode == 0, done
+    return re.sub(r"\$2\w\$[\w$./]+", "HASH", done.stdout)
+
+
+def test_each_layout_that_the_server_reads_gives_the_same_result(top):
+    """The files lack initial-cluster-state, so that init has to add a setting as well as to replace some."""
+    init(top, "first", "a=h")
+    settings = dict(re.findall(r'(?m)^([\w-]+): "?(.*?)"?$', contents(top)["first/a/copse.yaml"]))
+    settings.update({"cors": "https://one,https://two", "trusted-ca-file": "ca.pem"})
+    del settings["initial-cluster-state"]
+    results = {}
+    for name, layout in LAYOUTS.items():
+        shutil.copytree(top + "/first", top + "/p")
+        yaml = pathlib.Path(top, "p/a/copse.yaml")
+        yaml.write_bytes(layout(settings).encode())
+        results[name] = [settings_of(top, "p/a")]
+        for words, members in ("--add b=i", "ab"), ("--move a=[fd00::1]", "a"), ("--rebuild a=k", "a"):
+            results[name].append(init(top, "p", *words.split()).stdout)
+            results[name] += [settings_of(top, "p/" + member) for member in members]
+        assert yaml.read_text("utf-8").count("#") == layout(settings).count("#"), name
+        assert name != "JSON" or json.loads(yaml.read_text("ascii"))["initial-cluster-state"] == "existing"
+        for expected, found in zip(results["plain"], results[name]):
+            assert found.replace("client-transport-security.", "") == expected, (name, set(found.splitlines()) ^ set(expected.splitlines()))
+        shutil.rmtree(top + "/p")
+    assert "all other members share: cors, trusted-ca-file\n" in results["plain"][1]
+
+
+def test_values_are_compared_and_copied_as_the_server_reads_them(top):
+    init(top, "p", "a=h", "b=i")
+    for member, lines in (("a", "data-dir: 'it''s: #1'\ncors: [x, y]\nlog-level: ~\nwal-dir: 'null'\nhost-whitelist: '*'\n"),
+                          ("b", 'data-dir: "it\'s: #1"\ncors: x,y # both\nwal-dir: |-\n  null\nhost-whitelist: ["*"]\n')):
+        with open(os.path.join(top, "p", member, "copse.yaml"), "a", encoding="ascii") as yaml:
+            yaml.write(lines)
+    assert "their own values" not in init(top, "p", "--add", "c=j").stdout
+    assert contents(top)["p/c/copse.yaml"].endswith('\ndata-dir: "it\'s: #1"\ncors: x,y\nwal-dir: "null"\nhost-whitelist: "*"\n')
+
+
+def test_settings_that_cannot_be_read_are_refused(top):
+    init(top, "p", "a=h", "b=i", "c=j")
+    init(top, "one", "a=h")
+    good = contents(top)["p/a/copse.yaml"]
+    for text, reason in [(good + "cors: [a\n", "not YAML"), (good.replace("\nkey-file", "\n\tkey-file"), ":5: not YAML"), ("name: a\n" + good, ":3: set twice: name"),
+                         (good + "---\ncors: a\n", "only one document"), ("- a\n", ":1: settings as"), ("", "has no settings"), ("{}", "has no settings"),
+                         ("".join("k%d: v\n" % i for i in range(1001)), "too many settings")]:
+        for directory in "p", "one":
+            pathlib.Path(top, directory, "a/copse.yaml").write_text(text, "ascii")
+        before = contents(top)
+        for words in "p --add d=k", "p --move a=k", "p --replace a", "p --rebuild a", "one --add b=i":
+            done = init(top, *words.split(), status=1)
+            assert "/a/copse.yaml" in done.stderr and reason in done.stderr and not done.stdout and contents(top) == before, done
 
 
 def check_members(top, **hosts):
