@@ -2,6 +2,7 @@
 # suites: quick address
 """The operator learns in time of certificates and CAs that expire or will be refused, and of no others."""
 import collections
+import concurrent.futures
 import contextlib
 import os
 import pathlib
@@ -26,7 +27,6 @@ new_certs_dir = .
 rand_serial = yes
 unique_subject = no
 default_md = sha256
-default_crl_days = 9
 policy = policy
 [policy]
 commonName = supplied
@@ -86,9 +86,9 @@ class Files(contextlib.AbstractContextManager):
                      "-startdate", start, "-enddate", end, "-keyfile", self.key(by or name), *(["-cert", by] if by else ["-selfsign"]))
         return name
 
-    def revoke(self, path, by, *names):
+    def revoke(self, path, by, *names, lasts_s=9 * 86400):
         """Writes a list with `names` and all that were revoked before, and returns its whole path."""
-        for how in *(["-revoke", name] for name in names), ["-gencrl", "-out", "list"]:
+        for how in *(["-revoke", name] for name in names), ["-gencrl", "-crlsec", str(lasts_s), "-out", "list"]:
             self.openssl("ca", "-config", "conf", "-cert", by, "-keyfile", self.key(by), *how)
         return self.join(path, "list")
 
@@ -406,6 +406,79 @@ def test_a_renewal_that_fails_does_not_prevent_the_start():
         path, before = age_own_certificate(f, m, "peer", 3)
         path.with_name("cert.pem.new").mkdir()  # in the way of the temporary file
         assert "tls.not_renewed" in m.start().log() and path.read_text() == before
+
+
+# ---- time passes, and no file changes
+
+
+def across_a_moment(scene):
+    """`scene(f, lead_s)` is a generator. It makes files for which something happens in `lead_s`, starts servers, and yields whether all is
+    still as before that moment. Then it waits for the effect. If a busy machine has missed the moment, the next lead is longer."""
+    for lead_s in 3, 6, 12, 24, 48:
+        moment = time.time() + lead_s - 1  # certificates count whole seconds
+        with Files() as f, contextlib.closing(scene(f, lead_s)) as steps:
+            is_as_before = next(steps)
+            if time.time() < moment:
+                assert is_as_before
+                next(steps, None)
+                return
+    raise AssertionError("the servers never start in time")
+
+
+def test_each_certificate_becomes_due_and_expires_while_the_server_runs():
+    """Each has a server of its own, because the moment of one makes the server look at all."""
+    def follow(name, days_left):
+        def scene(f, lead_s):
+            for issued, by, kind in ("ca", None, "authority"), ("middle", "ca", "authority"), ("m", "middle", "both"):
+                f.issue(issued, days_left + lead_s / 86400 if issued == name else 900, by, kind)
+            kind, chain = "ca" if name == "ca" else "cert", ["m", "middle"]
+            files = {"peer": kind + ".pem", "client": "clients-%s.pem" % kind}
+            for_clients = *f.identity("clients-cert.pem", chain), "--trusted-ca-file", f.join("clients-ca.pem", "ca")
+            with TlsPeer(*f.peer_flags(chain, ["ca"])).add_https(*for_clients) as m:
+                event = "tls.expires" if days_left else "tls.expired"
+                yield event not in m.log() and set(m.due()) == set([] if days_left else files.values())
+                for side, path in files.items():
+                    m.logs("%s side=%s file=%s" % (event, side, f.top / path))
+                assert set(m.due()) == set(files.values()), (name, days_left)
+                assert shakes_hands(m.https, str(f.top / "ca"), *f.identity("guest.pem", chain)) == bool(days_left), name
+        across_a_moment(scene)
+
+    with concurrent.futures.ThreadPoolExecutor(3) as pool:
+        list(pool.map(follow, ["ca", "middle", "m"] * 2, [30] * 3 + [0] * 3))
+
+
+def test_a_ca_becomes_valid_while_the_server_runs():
+    def scene(f, lead_s):
+        f.issue("m", 400, by=f.issue("ca", 900, days_old=-lead_s / 86400), kind="both")
+        with TlsPeer(*f.peer_flags(["m"], ["ca"])) as m:
+            yield "not valid yet" in str(m.problems())
+            wait_for(lambda: not m.problems() and not m.due(), "the alert does not end")
+            assert shakes_hands(m.peer, str(f.top / "ca"), *f.identity("guest.pem", ["m"]))
+    across_a_moment(scene)
+
+
+def test_a_list_that_becomes_overdue_still_counts_and_shuts_nobody_else_out():
+    def scene(f, lead_s):
+        f.issue("ca", 900)
+        for name in "m", "revoked":
+            f.issue(name, 400, by="ca", kind="both")
+        with Cluster(2, *f.peer_flags(["m"], ["ca"]), "--peer-crl-file", f.revoke("crl.pem", "ca", "revoked", lasts_s=lead_s), member=TlsPeer) as c:
+            def admitted():
+                return [name for name in ("m", "revoked") if shakes_hands(a.peer, str(f.top / "ca"), *f.identity("guest.pem", [name]))]
+
+            overdue = time.time() + lead_s + 1
+            a, b = c.all
+            c.start()
+            yield admitted() == ["m"]
+            while time.time() < overdue:  # nothing else shows this moment
+                assert admitted() == ["m"]
+                time.sleep(0.5)
+            assert admitted() == ["m"]
+            assert b.stop() == 0  # so that the two call each other anew
+            c.start(b)
+            a.insist("/k", "1")
+            assert not any(m.due() or m.problems() for m in c.all)
+    across_a_moment(scene)
 
 
 # ---- certificates that cannot work
