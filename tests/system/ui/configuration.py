@@ -114,14 +114,14 @@ def test_a_mistake_is_restored():
                 put(server, "/app/n", "count %d." % n)
             put(server, "/app/conf", "a\nport 8080\nb\nc\nd\n")
             server.ask("DELETE", "/v2/keys/app/db?recursive=true")
-            page.wait_text("· annUndo this changeGo back to this versiondelete /app/db/ (1 key)")
+            page.wait_text("· annUndo this deletionGo back to just after this deletiondeleted /app/db/ (1 key)")
             page.wait_text("- port 80\n+ port 8080\n+ d\n")
             look_at(page, "history")
             page.run("document.querySelector('button.older').click()")
             page.wait_text("+ count 0.")
 
             page.click("button.undo")
-            page.wait_text("set /app/db/host+ <img src=x>")
+            page.wait_text("create /app/db/host+ <img src=x>")
             look_at(page, "restore")
             put(server, "/app/n", "meanwhile")
             page.click("dialog button.main")
@@ -133,6 +133,29 @@ def test_a_mistake_is_restored():
             page.click("dialog button.main")
             server.has("/app/db/host", "<img src=x>")
             assert server.get("/app/n") == "meanwhile"
+
+
+def test_changes_are_named_by_their_effect():
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        first = put(server, "/app/a", "1")["createdIndex"]
+        put(server, "/app/b", "1", prevExist="false")
+        for condition in {}, {"prevExist": "true"}, {"prevValue": "2"}:
+            put(server, "/app/a", "2", **condition)
+        assert server.ask("DELETE", "/v2/keys/app/b?prevValue=1").status == 200
+        put(server, "/app/c", "1", ttl=1)
+        with Tab(server, "#/app") as page:
+            page.wait_text("expired /app/c")
+            rows = page.run("""[...document.querySelectorAll('.transaction')].map(e => ['.hint', '.name', '.restore'].map(
+                part => e.querySelector(part).textContent.split(' · ')[0]))""")
+            verbs = "created a", "created b", "changed a", "changed a", "changed a", "deleted b", "created c", "expired c"
+            assert rows[::-1] == [["index %d" % (first + n), verb.replace(" ", " /app/"),
+                                   "Go back to just after this deletion" if verb in ("deleted b", "expired c") else "Go back to this version"]
+                                  for n, verb in enumerate(verbs)], rows
+            look_at(page, "effects")
+            go(page, "/app/a")
+            page.wait_text("created at index %d · modified at index %d" % (first + 2, first + 4))
+            look_at(page, "indexes")
 
 
 def test_a_transaction_is_one_change():
@@ -150,16 +173,16 @@ def test_a_transaction_is_one_change():
         write({"conf": "a\nport 81\nb\nc\nd\n", "db/host": "db2"}, message="a1b2c3 new backend port")
         later = write({"name": "shop"})
         with Tab(server, "#/web") as page:
-            page.wait_text("a1b2c3 new backend portset /web/conf- port 80\n+ port 81\nset /web/db/host- db1+ db2")
+            page.wait_text("a1b2c3 new backend portchanged /web/conf- port 80\n+ port 81\nchanged /web/db/host- db1+ db2")
             page.wait_text("Valuesconfa\nport 81\nb …db/hostdb2nameshopzones/00zone 0.")
             page.wait_text("These are the first 50 keys.")
             assert page.run("document.querySelectorAll('.transaction').length") == 4
             page.run("document.querySelector('button.rest').click()")
-            page.wait_text("all zonesset /web/zones/00+ zone 0.")
+            page.wait_text("all zonescreated /web/zones/00+ zone 0.")
             look_at(page, "values")
 
             press("undo", 2)
-            page.wait("[...document.querySelectorAll('.error li')].map(e => e.textContent.replace(/ .* set/, '')).join() === '%d /web/name,%d /web/db/host,%d /web/conf'"
+            page.wait("[...document.querySelectorAll('.error li')].map(e => e.textContent.replace(/^index | · .* changed/g, '')).join() === '%d /web/name,%d /web/db/host,%d /web/conf'"
                       % (later, later - 1, later - 2))
             page.run("document.querySelector('.transaction').scrollIntoView()")
             look_at(page, "changes")
@@ -168,10 +191,10 @@ def test_a_transaction_is_one_change():
             page.type("wrong port")
             look_at(page, "undo")
             page.press("Enter")
-            page.wait_text("wrong portset /web/conf- port 81")
+            page.wait_text("wrong portchanged /web/conf- port 81")
             assert (server.get("/web/db/host"), server.get("/web/name")) == ("db1", "shop")
             press("restore", 3)
-            page.wait_text("after change %d? 1 to write" % good)
+            page.wait_text("at index %d? 1 to write" % good)
             page.click("dialog button.main")
             page.wait_text("db/hostdb1nameempty")
 
@@ -183,7 +206,7 @@ def test_a_restore_goes_on_after_a_directory_has_lost_its_ttl():
             server.put("/web/h/" + key, value)
         server.ctl("updatedir", "--ttl", "600", "/web/h")
         with Tab(server, "#/web") as page:
-            page.wait_text("set /web/h/beat")
+            page.wait_text("created /web/h/beat")
             page.run("[...document.querySelectorAll('button.restore')].at(-2).click()")
             page.wait_text("2 to write")
             page.click("dialog button.main")

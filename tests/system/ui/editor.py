@@ -49,7 +49,7 @@ def test_the_front_page_shows_no_values():
         put(server, "/password", "hunter2")
         for click in "#show-values", ".row":
             with Tab(server) as page:
-                page.wait_text("set /password")
+                page.wait_text("created /password")
                 assert "hunter2" not in page.text()
                 look_at(page, "front")
                 page.click(click)
@@ -67,7 +67,7 @@ def test_only_what_is_permitted_is_offered():
             with Tab(server) as page:
                 page.wait_text("Log in to this server.")
                 sign_in(page, user, user + "pw")
-                page.wait_text("set /app/password")
+                page.wait_text("created /app/password")
                 page.wait_text("Values")
                 assert page.run(OFFERS) == new + at_home + "Show values" and "hunter2" not in page.text()
                 go(page, "/other/k")
@@ -80,6 +80,18 @@ def test_only_what_is_permitted_is_offered():
                     page.type("app")
                     page.press("Enter")
                     wait_for(lambda: server.ask("GET", "/v2/keys/app", user="root:rootpw").status == 404, "the directory stays")
+
+
+def test_a_phone_or_tablet_shows_no_shortcuts():
+    with Member() as server, Tab(server) as page:
+        page.wait_text("Choose New to create the first one")
+        put(server, "/k", "1")
+        page.wait_text("Choose a key")
+        for width, has_touch, shows in (1200, False, True), (375, False, False), (375, True, False), (1024, True, False):
+            page.look(width)
+            page.command("Emulation.setTouchEmulationEnabled", enabled=has_touch)
+            page.wait("['↑', 'Enter'].every(key => document.body.innerText.includes(key) === %s)" % str(shows).lower())
+        look_at(page, "start")
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ skipped where there is none. $COPSE is the program. Standard library only.
 import base64
 import json
 import os
+import pathlib
 import shutil
 import sys
 
@@ -252,6 +253,71 @@ def test_a_failed_read_is_tried_again():
             change_requests(page, "depth=0", "if (!window.hasFailed) { window.hasFailed = true; throw new TypeError('cut off'); }")
             page.wait("window.hasFailed")
             page.wait_text("4 keys")
+
+
+# Ways in which a request fails: what fetch() does, and what the page must say.
+FAILURES = (
+    ("throw new TypeError('Failed to fetch')", "No response from this server."),
+    ("return new Response(new ReadableStream({pull: stream => stream.error(new TypeError('network error'))}))", "The connection to this server broke off."),
+    ("return new Response('<h1>Bad Gateway</h1>', {status: 502, headers: {'Content-Type': 'text/html'}})", "The request failed with HTTP 502."),
+    ("return new Response('', {status: 504})", "The request failed with HTTP 504."),
+    ("return new Response('{cut', {status: 500})", "The response is not that of copse."))
+
+
+def test_each_failed_request_is_told_in_plain_words():
+    def fails(button, place, words, methods="GET PUT POST DELETE"):
+        """Returns the last but one message, that of HTTP 504."""
+        said = []
+        for script, reason in FAILURES:
+            page.wait("!!document.querySelector(%r)" % button)
+            page.run("window.fail = method => { if (%r.includes(method)) { %s } }" % (methods, script))
+            page.run("document.querySelector(%r).click()" % button)
+            said.append(page.wait("[...document.querySelectorAll(%r)].map(e => e.textContent).find(text => text.includes(%r))" % (place, reason)))
+            assert said[-1].startswith(words + reason) or "not that of copse" in reason, said
+            if place == "dialog p":
+                page.press("Escape")
+                page.wait("!document.querySelector('dialog')")
+        page.run("window.fail = null")
+        return said[-2]
+
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        for n in range(25):
+            put(server, "/app/k", str(n))
+        with Tab(server, "#/app") as page:
+            change_requests(page, "/v2/", "const failed = window.fail?.(options.method ?? 'GET'); if (failed) return failed;")
+            fails("button.older", "dialog p", "The older changes cannot be read. ")
+            fails("button.danger", "dialog p", "Not deleted. ")
+            assert "may still happen" not in fails("button.undo", ".transaction .error", "")
+            go(page, "/app/k")
+            fails("button.download", "dialog p", "Not downloaded. ")
+            page.click("button.edit")
+            assert "may still happen" not in fails(".editor button.main", ".editor [role=alert]", "Not saved. ")
+            assert "may still happen" in fails(".editor button.main", ".editor [role=alert]", "", methods="PUT")
+            go(page, "machines")
+            page.run("window.fail = () => new Response('<h1>Log in</h1>')")
+            page.wait_text("The reports cannot be read. The response is not that of copse.")
+
+
+def test_a_stopped_server_and_a_changed_file_are_told_in_plain_words():
+    with Member() as server:
+        put(server, "/k", "1")
+        with Tab(server, "#/k", expected=("Failed to load",)) as page:
+            path = pathlib.Path(server.dir, "chosen")
+            path.write_text("2", "ascii")
+            page.wait_text("Download")
+            chooser = page.command("Runtime.evaluate", expression="document.querySelector('[type=file]')")["result"]["objectId"]
+            page.command("DOM.setFileInputFiles", objectId=chooser, files=[str(path)])
+            page.wait_text("Replace /k with chosen")
+            path.unlink()
+            page.click("dialog button.main")
+            page.wait_text("chosen cannot be read.")
+            page.press("Escape")
+            page.click("button.edit")
+            server.stop()
+            page.click("button.main")
+            page.wait_text("Not saved. No response from this server.")
+            look_at(page, "stopped")
 
 
 def test_other_data_replaces_what_is_shown():

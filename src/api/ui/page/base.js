@@ -72,6 +72,11 @@ export async function ask(text, button, run, ...fields) {
 	return dialog.returnValue === 'done';
 }
 
+/* For a button that has no place for an error. OUTCOME says what has not happened, such as "Not deleted." */
+export const withRetry = (outcome, act) => act().catch(async error => {
+	if (await ask(`${outcome} ${error.message}`, el('button.main', 'Try again'), () => {})) await withRetry(outcome, act);
+});
+
 export const VALUE_LENGTH = 1e5; // of longer values, only the beginning
 
 export const session = {
@@ -82,17 +87,33 @@ export const session = {
 	signedIn() {}, // called afterwards
 };
 
-/* A refusal lets the user sign in, unless quiet. PATH becomes relative: a proxy may have added a prefix. */
+/* An error after which nobody knows whether a write was done. It replaces the browser's own words, such as "Failed to fetch". */
+const unanswered = (what, isWrite) =>
+	Object.assign(new Error(`${what} ${isWrite ? UNCERTAIN : 'Try again later.'}`), {isUncertain: isWrite});
+
+/* For catch(), while the body of RESPONSE is read. */
+export const brokenOff = response => () => { throw unanswered('The connection to this server broke off.', response.isWrite); };
+
+/* A proxy on the way may respond with a page of its own, such as a login form. */
+export function parseResponse(text) {
+	try {
+		return JSON.parse(text);
+	} catch {
+		throw new Error('The response is not that of copse. Check any proxy in front of this server, and reload the page.');
+	}
+}
+
+/* A refusal lets the user sign in, unless quiet. PATH becomes relative: a proxy may have added a prefix. The response gets the field isWrite. */
 export async function request(path, {quiet, ...options} = {}) {
-	const {authorization} = session;
+	const {authorization} = session, isWrite = Boolean(options.method) && !options.isDryRun;
 	let response;
 	try {
 		response = await fetch('..' + path, {cache: 'no-store', ...options, headers: {...authorization && {authorization}, ...options.headers}});
 	} catch (error) {
 		session.lost ||= error.name !== 'AbortError';
-		if (options.method) throw Object.assign(new Error(`No response from this server. ${UNCERTAIN}`), {isUncertain: true});
-		throw error;
+		throw unanswered('No response from this server.', isWrite);
 	}
+	response.isWrite = isWrite;
 	Object.assign(session, {lost: false, answered: new Date()});
 	if (response.status !== 401 || quiet) return response;
 	return authorization !== session.authorization || await signIn() ? request(path, options) : response;
@@ -102,7 +123,7 @@ export async function request(path, {quiet, ...options} = {}) {
 export async function* partsOf(response) {
 	const reader = response.body.pipeThrough(new TextDecoderStream('utf-8', {ignoreBOM: true})).getReader();
 	try {
-		for (let part; !(part = await reader.read()).done;) yield part.value;
+		for (let part; !(part = await reader.read().catch(brokenOff(response))).done;) yield part.value;
 	} finally {
 		reader.cancel().catch(() => {});
 	}
@@ -118,13 +139,18 @@ export async function readText(response, limit = Infinity) {
 		if (text.length > limit) return {text: text.slice(0, limit), whole: false};
 	}
 	if (response.ok) return {text, whole: true};
-	const {errorCode: code, message, cause, conflicts} = text[0] === '{' ? JSON.parse(text) : {message: text};
-	const isUncertain = code === 300 && /no leader|timed out/.test(cause);
-	const words = isUncertain ? `The cluster has no leader, or is too slow. ${UNCERTAIN}` : cause ? `${message}: ${cause}` : message;
-	throw Object.assign(new Error(words), {code, status: response.status, isUncertain, conflicts});
+	const {status, isWrite, headers} = response;
+	if (text[0] !== '{' && (!text || headers.get('Content-Type')?.includes('html'))) { // the error page of a proxy
+		const what = `The request failed with HTTP ${status}.`;
+		throw Object.assign(status >= 500 ? unanswered(what, isWrite) : new Error(what), {status});
+	}
+	const {errorCode: code, message, cause, conflicts} = text[0] === '{' ? parseResponse(text) : {message: text};
+	const error = code === 300 && /no leader|timed out/.test(cause) ? unanswered('The cluster has no leader, or is too slow.', isWrite)
+		: new Error(cause ? `${message}: ${cause}` : message);
+	throw Object.assign(error, {code, status, conflicts});
 }
 
-export const json = async (path, options) => JSON.parse((await readText(await request(path, options))).text);
+export const json = async (path, options) => parseResponse((await readText(await request(path, options))).text);
 
 /* For catch(): null if there is no such key. */
 export function ifMissing(error) {

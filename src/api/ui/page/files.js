@@ -1,5 +1,5 @@
 /* Values as files: download and upload. */
-import {address, ask, el, isSame, readText, readValue, request, size} from './base.js';
+import {address, ask, brokenOff, el, isSame, readText, readValue, request, size, withRetry} from './base.js';
 import {jsonWarning} from './json_text.js';
 import {mayWrite, mayWriteInside} from './rights.js';
 import {readFacts} from './tree.js';
@@ -10,15 +10,18 @@ const FILE_BYTES_MAX = 10 << 20;
 async function download(node) {
 	const response = await request(`${address(node.key)}?raw`);
 	if (!response.ok) await readText(response);
-	const href = URL.createObjectURL(new Blob([await response.blob()], {type: 'application/octet-stream'})); // text would get .txt
+	const content = await response.blob().catch(brokenOff(response));
+	const href = URL.createObjectURL(new Blob([content], {type: 'application/octet-stream'})); // text would get .txt
 	el('a', {href, download: node.name}).click();
 	URL.revokeObjectURL(href);
 }
 
-export function downloadButton(node) {
-	const retry = error => ask(`Not downloaded. ${error.message}`, el('button.main', 'Try again'), () => download(node));
-	return el('button.download', {onclick: () => download(node).catch(retry)}, 'Download');
-}
+export const downloadButton = node => el('button.download', {onclick: () => withRetry('Not downloaded.', () => download(node))}, 'Download');
+
+/* The browser refuses a file that has changed since it was chosen, and fetch() would blame the server. */
+const contentOf = file => file.arrayBuffer().catch(() => {
+	throw new Error(`${file.name} cannot be read. If it has changed, cancel and choose it again.`);
+});
 
 async function put(key, file, seen) {
 	if (file.size > FILE_BYTES_MAX) throw new Error(`A value can have ${size(FILE_BYTES_MAX)} at most.`);
@@ -26,7 +29,7 @@ async function put(key, file, seen) {
 	if (!isSame(now, seen)) throw new Error(seen ? 'Somebody has changed this key. Look at it again first.' : 'This key already exists.');
 	const query = new URLSearchParams({...now ? {prevIndex: now.index} : {prevExist: false}, ...ttl && {ttl}});
 	/* With this type, a member that does not know raw refuses, instead of storing nothing. */
-	await readText(await request(`${address(key)}?raw&${query}`, {method: 'PUT', body: file, headers: {'Content-Type': '/'}}));
+	await readText(await request(`${address(key)}?raw&${query}`, {method: 'PUT', body: await contentOf(file), headers: {'Content-Type': '/'}}));
 	location.hash = encodeURI(key);
 }
 
@@ -36,7 +39,7 @@ async function upload(key, file, seen) {
 		const name = el('input', {value: key + file.name, ariaLabel: 'Key'});
 		return ask(`Store ${what} as:`, button, () => put(name.value.replace(/^\/*/, '/'), file), name);
 	}
-	const warning = file.size <= FILE_BYTES_MAX && jsonWarning(seen.value, await file.text());
+	const warning = file.size <= FILE_BYTES_MAX && await file.text().then(text => jsonWarning(seen.value, text), () => ''); // put() tells of a failure
 	return ask(`Replace ${key} with ${what}?`, button, () => put(key, file, seen), el('p.ttl', warning));
 }
 

@@ -1,8 +1,8 @@
 /* The changes of a key or directory, and the way back. */
-import {address, ask, count, duration, el, json, refreshedSection, size} from './base.js';
+import {address, ask, count, duration, el, json, refreshedSection, size, withRetry} from './base.js';
 import {lineDiff} from './line_diff.js';
 import {mayWriteInside, rights} from './rights.js';
-import {isWithin} from './tree.js';
+import {isRemoval, isWithin} from './tree.js';
 
 const PAGE_CHANGES = 20;
 const MORE_CHANGES = 100; // of one transaction, at a time
@@ -21,17 +21,24 @@ function differences({node, prevNode}) {
 		lines.length > LINES_MAX && el('span.hint', `and ${count(lines.length - LINES_MAX, 'more line')}`));
 }
 
-const summary = change => el('span.name', `${change.action} ${change.node.key}`, change.node.dir && '/',
+/* The API names how a write was asked for, such as compareAndSwap. The page says what it does to the key. */
+function verbOf(change) {
+	if (isRemoval(change)) return change.action === 'expire' ? 'expire' : 'delete';
+	return change.prevNode ? 'change' : 'create';
+}
+
+/* A change without a time is only planned, so it is not in the past tense. */
+const summary = change => el('span.name', `${verbOf(change)}${change.time ? 'd' : ''} ${change.node.key}`, change.node.dir && '/',
 	change.count > 0 && ` (${count(change.count, 'key')})`);
 
 const indexOf = change => change.node.modifiedIndex;
-const origin = (change, index) => [index, new Date(change.time).toLocaleString(), change.user].filter(Boolean).join(' · ');
+const origin = (change, index) => [`index ${index}`, new Date(change.time).toLocaleString(), change.user].filter(Boolean).join(' · ');
 const drawEffect = change => el('div.change', summary(change), differences(change));
 const readChanges = (key, before, limit) => json(`${historyOf(key)}?hidden&limit=${limit}&before=${before}`, {quiet: true});
 
 /* Shows what the rollback of KEY with QUERY would change. The write fails if the key changes after that. */
 async function rollBack(key, query, question, verb) {
-	const path = `${historyOf(key)}?${query}`, plan = await json(`${path}&dryRun`, {method: 'POST'});
+	const path = `${historyOf(key)}?${query}`, plan = await json(`${path}&dryRun`, {method: 'POST', isDryRun: true});
 	const total = plan.written + plan.deleted, shown = plan.changes.slice(0, PREVIEW_CHANGES);
 	const message = el('input', {placeholder: 'Message (optional)', ariaLabel: 'Message', hidden: total === 0});
 	const write = async () => {
@@ -69,21 +76,23 @@ function drawTransaction(key, rules, changes, isCut) {
 		const page = await readChanges(key, indexOf(changes.at(-1)), MORE_CHANGES), same = page.changes.filter(change => change.txn === newest.txn);
 		element.replaceWith(drawTransaction(key, rules, changes.concat(same), page.more && same.length === page.changes.length));
 	};
+	const hasMore = isCut && indexOf(changes.at(-1)) > newest.txn, onlyRemoves = !hasMore && changes.every(isRemoval);
 	const element = el('div.transaction',
 		el('div.line', el('span.hint', origin(newest, last)),
-			mayWriteInside(scope) && button('undo', 'Undo this change',
-				() => rollBack(scope, `change=${last}`, `Undo change ${last} in ${scope}, and keep later changes?`, 'Undo')),
-			mayWriteInside(scope) && button('restore', 'Go back to this version',
-				() => rollBack(scope, `to=${last}`, `Restore ${scope} to what it was after change ${last}?`, 'Restore'))),
+			mayWriteInside(scope) && button('undo', onlyRemoves ? 'Undo this deletion' : 'Undo this change',
+				() => rollBack(scope, `change=${last}`, `Undo the change of ${scope} at index ${last}, and keep later changes?`, 'Undo')),
+			mayWriteInside(scope) && button('restore', onlyRemoves ? 'Go back to just after this deletion' : 'Go back to this version',
+				() => rollBack(scope, `to=${last}`, `Restore ${scope} to what it was at index ${last}?`, 'Restore'))),
 		el('p.message', newest.message), failure,
-		isCut && indexOf(changes.at(-1)) > newest.txn && button('rest', 'More keys of this change', readOn), ...changes.toReversed().map(drawEffect));
+		hasMore && button('rest', 'More keys of this change', readOn), ...changes.toReversed().map(drawEffect));
 	return element;
 }
 
 /* The transactions before index BEFORE. */
 async function drawPage(key, rules, before) {
 	const {changes, more} = await readChanges(key, before, PAGE_CHANGES), transactions = [...Map.groupBy(changes, change => change.txn).values()];
-	const older = el('button.older', {onclick: async () => older.replaceWith(await drawPage(key, rules, changes.at(-1).txn))}, 'Older changes');
+	const readOlder = async () => older.replaceWith(await drawPage(key, rules, changes.at(-1).txn));
+	const older = el('button.older', {onclick: () => withRetry('The older changes cannot be read.', readOlder)}, 'Older changes');
 	return el('div', ...transactions.map(list => drawTransaction(key, rules, list, more && list === transactions.at(-1))), more && older,
 		!changes.length && el('p.hint', 'There are no older changes.'));
 }

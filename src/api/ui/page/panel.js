@@ -1,5 +1,5 @@
 /* What the panel beside the tree shows of a key. */
-import {address, ask, count, el, isSame, json, readValue, session, signIn} from './base.js';
+import {address, ask, count, el, isSame, json, readValue, session, signIn, withRetry} from './base.js';
 import {isEditable} from './editor.js';
 import {downloadButton, uploadButton} from './files.js';
 import {historySection} from './history.js';
@@ -36,14 +36,14 @@ async function deleteNode(node, seen) {
 }
 
 const deleteButton = (node, seen) => (node.isDir ? mayWriteInside : mayWrite)(node.key) &&
-	el('button.danger', {onclick: () => deleteNode(node, seen)}, 'Delete');
+	el('button.danger', {onclick: () => withRetry('Not deleted.', () => deleteNode(node, seen))}, 'Delete');
 
 async function describeValue(node, edit) {
 	const seen = node.value === undefined ? await readValue(node.key) ?? {value: ''}
 		: {value: node.value, whole: true, index: node.modified, size: new Blob([node.value]).size};
 	const {value, whole, index, size = 0} = seen, isText = whole && isEditable(value);
 	return [el('h1', node.key),
-		el('p.hint', `created ${node.created} · modified ${index} · ${count(size, 'byte')}`, expiry(node)),
+		el('p.hint', `created at index ${node.created} · modified at index ${index} · ${count(size, 'byte')}`, expiry(node)),
 		el('pre.value', {tabIndex: 0}, whole ? indentJson(value) : value),
 		el('p.hint', !whole ? 'Only the beginning is shown. Download the value to see all of it.' : !isText && 'This is binary or has mixed line ends. Editing would damage it.'),
 		el('div.line', isText && mayWrite(node.key) && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
@@ -54,10 +54,12 @@ async function describeValue(node, edit) {
 async function describeNode(key, node, edit) {
 	if (top.children.size === 0 && readable('/')) {
 		if (!mayWriteInside('/')) return [el('h1', 'No keys yet')];
-		return [el('h1', 'No keys yet'), el('p.hint', 'Press n to create the first one, or type:'),
+		return [el('h1', 'No keys yet'), el('p.hint', 'Choose New to create the first one, or run:'),
 			el('pre', `curl ${new URL('../v2/keys/hello', location)} -X PUT -d value=world`), uploadButton('/')];
 	}
-	if (node === top) return [el('p.hint', `Choose a key to see its value. ${SHORTCUTS}`, rights.write.length > 0 && WRITE_SHORTCUTS), uploadButton('/')];
+	if (node === top) {
+		return [el('p.hint', 'Choose a key to see its value. ', el('span.shortcuts', SHORTCUTS, rights.write.length > 0 && WRITE_SHORTCUTS)), uploadButton('/')];
+	}
 	if (!node || node.removed) return [el('h1', key), el('p.hint', 'There is no such key any more.')];
 	if (!node.isDir) return describeValue(node, edit);
 	return [el('h1', withSlash(node)), el('p.hint', count((await readFacts(key))?.count ?? 0, 'key'), expiry(node)),

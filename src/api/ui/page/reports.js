@@ -1,5 +1,5 @@
 /* The reports of copse pull, judged as copse rollout does: see deliver/report/report.h and deliver/rollout/rollout_states.c. */
-import {address, ifMissing, readText, request} from './base.js';
+import {address, ifMissing, parseResponse, readText, request} from './base.js';
 import {readable} from './rights.js';
 import {parentOf} from './tree.js';
 
@@ -72,7 +72,7 @@ async function readInput(key, parentEtag) {
 	if (response?.status === 304) return Object.assign(old, {parentEtag});
 	if (!response) return undefined;
 	const read = await readText(response).catch(error => error);
-	const top = read.text && JSON.parse(read.text).node, etag = response.headers.get('ETag') ?? undefined;
+	const top = read.text && parseResponse(read.text).node, etag = response.headers.get('ETag') ?? undefined;
 	if (!isMissing(read) && (!top || (top.dir && !response.url.includes('?')))) return undefined;
 	const nodes = isMissing(read) ? [] : nodesOf(top);
 	known.set(key, {etag, parentEtag, stamp: stampOf(nodes), index: isMissing(read) ? Infinity : Number(etag?.replace(/\D/g, '')),
@@ -88,7 +88,7 @@ async function readNames(directory) {
 	if (!response?.url.includes('?')) return undefined;
 	const read = await readText(response).catch(error => error);
 	if (!read.text && !isMissing(read)) return undefined;
-	const nodes = new Map((read.text ? nodesOf(JSON.parse(read.text).node) : []).map(node => [node.key, node]));
+	const nodes = new Map((read.text ? nodesOf(parseResponse(read.text).node) : []).map(node => [node.key, node]));
 	return listings.set(directory, {etag: response.headers.get('ETag') ?? undefined, nodes, until: keptUntil()}).get(directory);
 }
 
@@ -166,7 +166,7 @@ export async function readMachines(directory, wanted = () => true) {
 	const response = await get(directory, LISTING);
 	if (!response || response.status === 401) return null;
 	const read = await readText(response).catch(ifMissing), cluster = response.headers.get('X-Etcd-Cluster-Id');
-	const all = (read ? nodesOf(JSON.parse(read.text).node) : []).filter(node => !node.dir).map(node => judge(node, directory, cluster));
+	const all = (read ? nodesOf(parseResponse(read.text).node) : []).filter(node => !node.dir).map(node => judge(node, directory, cluster));
 	const machines = all.filter(machine => wanted(machine.report)), claimants = machines.filter(machine => machine.state === 'current');
 	const keysOf = list => new Set(list.flatMap(({report}) => inputsOf(report).map(input => input.key)));
 	const inputs = await readInputs(keysOf(claimants), keysOf(claimants.filter(({report}) => !report.inputs.length)));

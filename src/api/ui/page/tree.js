@@ -56,15 +56,17 @@ export function receive(event) {
 	apply(event);
 }
 
-function apply({action, node: said}) {
-	const index = said.modifiedIndex, isRemoval = /delete|expire/i.test(action);
+export const isRemoval = ({action}) => /delete|expire/i.test(action);
+
+function apply(event) {
+	const said = event.node, index = said.modifiedIndex;
 	let dir = top;
 	for (const name of namesBelowTop(said.key)) {
 		const key = childKey(dir, name), isLast = key === said.key, node = dir.children?.get(name);
 		if (node?.created > index) return; // the event is of an earlier node with this name
 		if (isLast ? node?.modified >= index : node?.isDir && !node.removed) {
 			dir = node;
-		} else if (isRemoval) {
+		} else if (isRemoval(event)) {
 			if (isLast && node) remove(dir, node, index);
 			return;
 		} else {
