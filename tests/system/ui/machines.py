@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # suites: slow
-"""The screen Machines of the page at /ui/, with 1000 reports. Runs in headless Chromium."""
+"""The screen Machines of the page at /ui/, with 1000 reports. Runs in headless Chromium.
+
+  machines.py --picture FILE    makes doc/page.png
+"""
 import json
 import sys
 
@@ -178,5 +181,22 @@ def test_odd_report_hides_no_other():
             agree(page, server, "6 machines: 4 failed, 2 current")
 
 
+def make_picture():
+    with Member() as server:
+        put(server, "/web/port", "80")
+        fine = report(server, "/web")
+        store(server, {"web/lb%d" % n: fine for n in range(1, 5)}, {"web/lb%d" % n: 3 for n in range(2, 5)})
+        with Trial({**transaction(server, "/web", ("port", "81")), "message": "a1b2c3 new backend port"}, server) as trial:
+            assert trial.choose("/status/web/lb1").status == 200
+            error = "health command exited with status 22: curl: (22) The requested URL returned error: 404"
+            store(server, {"web/lb1": {**fine, "trial": {"id": trial.id, "step": "back", "error": error}}})
+            with Tab(server, "#machines", width=900, height=480) as page:
+                page.wait_text("went back")
+                page.wait("!document.getElementById('live').hidden")
+                page.picture(sys.argv[2])
+
+
 if __name__ == "__main__":
+    if sys.argv[1:2] == ["--picture"]:
+        sys.exit(main([make_picture], []))
     sys.exit(main())

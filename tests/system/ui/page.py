@@ -3,7 +3,6 @@
 """The page at /ui/ in Debian's headless Chromium; skipped where there is none. $COPSE is the program. Standard library only.
 
   page.py [NAME ...]        all tests, or those named
-  page.py --picture FILE    makes the picture of the README
 """
 import json
 import random
@@ -369,18 +368,5 @@ def test_text_has_contrast():
                     assert least[0] >= 4.9, (at, dark, least)
 
 
-def make_picture():
-    with Member() as server:
-        fill(server)
-        with Tab(server, "#/services/web/web1", width=900, height=480) as page:
-            page.wait_text("web3")
-            go(page, "/app/config")
-            page.wait_text('"export"')
-            page.wait("!document.getElementById('live').hidden && !document.getAnimations().length")
-            page.picture(sys.argv[2])
-
-
 if __name__ == "__main__":
-    if sys.argv[1:2] == ["--picture"]:
-        sys.exit(main([make_picture], []))
     sys.exit(main())
