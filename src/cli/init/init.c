@@ -601,7 +601,7 @@ const struct ctl_command init_commands[] = {
      "Writes a directory for each member, and prints the commands to run next. It changes only\n"
      "   local files. Run it again to add or change a member. The port is 2379 by default, and\n"
      "   the peer port is the next one. Hosts after a comma go only into the certificate.",
-     DEFS(init_defs), .run = init_run,
+     DEFS(init_defs), .run = init_run, .needs_no_server = true,
      .examples = {"init prod m1=10.0.0.1 m2=10.0.0.2 m3=db3.example.com",
                   "init prod --replace m3"}},
     {0},
