@@ -115,7 +115,7 @@ def shakes_hands(url, ca_file, *identity):
     """Asks copse's own client, which verifies and is verified like a member that calls another."""
     status, text = copse("--endpoints", url, "--no-sync", "--ca-file", ca_file, *identity, "get", "/absent")
     is_refused = bool(re.search("x509: |tls: |[Hh]andshake", text))
-    assert status != 0 and is_refused != bool(re.search("Key not found|invalid json", text)), text
+    assert status != 0 and is_refused != bool(re.search("Key not found|v2 API", text)), text
     return not is_refused
 
 

@@ -143,7 +143,7 @@ def test_frozen_or_dead_server_fails():
         assert alive(endpoints=",".join((m.url, NOBODY, other.url))).stdout == other.url + " is alive\n"
         m.kill()
         done = check(m, endpoints=other.url)  # the file is still there
-        assert (done.returncode, done.stdout) == (1, "") and m.url + ": dial tcp" in done.stderr, done
+        assert (done.returncode, done.stdout) == (1, "") and m.url + ": cannot connect" in done.stderr, done
 
         m.url = free_url()
         becomes_alive(launch(m))
