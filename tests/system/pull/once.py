@@ -290,7 +290,7 @@ def test_total_timeout_ends_the_wait_for_a_silent_server():
         options = "--no-sync", "--endpoints", "127.0.0.1:%d" % silent.getsockname()[1], "--timeout", "1h", "--total-timeout", "100ms"
         for words in ("push", __file__, "/web"), ("pull", "--format", "env", "/web", "-"), ("rollout", "/status"):
             status, text = copse(*options, *words)
-            assert status == 2 and "deadline exceeded" in text, (words, status, text)
+            assert status == 2 and "timed out waiting" in text, (words, status, text)
 
 
 def test_output_json_agrees_with_format_json():

@@ -202,7 +202,7 @@ def test_outage_of_several_members_is_logged_once():
         with Background([os.environ["COPSE"], *PATIENT, "--debug", "--endpoints", members,
                          "pull", "--watch", "--interval", "0", *REPORT, "/web", home + "/dest"]) as pull:
             pull.says("/v2/keys/web", 6)
-            assert pull.text().count("dest: client: ") == 1
+            assert pull.text().count("dest: the cluster is unavailable: ") == 1
 
 
 def test_returns_to_the_given_endpoint_when_all_members_have_moved():

@@ -149,7 +149,7 @@ def test_clear_refusals_are_final():
 def test_outage_ends_with_the_outcome():
     with Member() as m, Mock(lambda request: request.send_error(500)) as server:
         text = push(m, {"a": "1"}, through=["--no-sync", "--endpoints", server.url], status=4).stderr
-        assert text.endswith("; nothing was written\n") and text.count("error #0") == 1, text
+        assert text.endswith("; nothing was written\n") and text.count("cluster is unavailable") == 1, text
 
 
 def test_fence():
