@@ -244,7 +244,7 @@ void rollout_print_new_failures(const struct rollout_states *r, json_t *seen)
         const struct rollout_machine *machine = &r->machines[i];
         bool has_failed = rollout_is_now(machine, REPORT_FAILED);
 
-        if (!has_failed && !rollout_is_now(machine, REPORT_UNHEALTHY))
+        if (machine->excuse != NULL || (!has_failed && !rollout_is_now(machine, REPORT_UNHEALTHY)))
             continue;
         buf_clear(&line);
         add_between(&line, "Note: still waiting, but ", machine->name,

@@ -149,7 +149,8 @@ def test_machines_that_do_not_count_are_listed():
 def test_silence_is_no_reason_to_undo():
     with a_change() as c:
         for report in c.before, dict(c.after, state="baking"), c.unhealthy, dict(c.before, state="failed", refused=1), "junk":
-            assert c.judge(5, report, "--wait", "100ms") == "Error:  not every machine has confirmed change %d\n" % c.index
+            lines = [line for line in c.judge(5, report, "--wait", "100ms").splitlines() if not line.startswith("Note: still waiting")]
+            assert lines == ["Error:  not every machine has confirmed change %d" % c.index]
         with c.waiting(c.before) as waiting:
             store(c.site, "m", c.before, GONE_S)
             assert waiting.ended() == 5
