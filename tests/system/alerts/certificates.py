@@ -474,6 +474,8 @@ def test_a_list_that_becomes_overdue_still_counts_and_shuts_nobody_else_out():
                 assert admitted() == ["m"]
                 time.sleep(0.5)
             assert admitted() == ["m"]
+            a.reread()
+            assert admitted() == ["m"] and "tls.reload " not in a.log(), a.log()
             assert b.stop() == 0  # so that the two call each other anew
             c.start(b)
             a.insist("/k", "1")

@@ -72,6 +72,7 @@ def test_a_snapshot():
         wait_for(lambda: server.put("/other", padding) and snapshot_index(server) > written, "there is no snapshot")
         server.kill()
         server.start()
+        assert int(re.findall(r"member.replayed snapshot=(\d+)", server.log())[-1]) > written  # and not from the write-ahead log
         check_stored(server)
         check_stored(server, earlier)
         check_events(server, last - len(VALUES))
