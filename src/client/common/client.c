@@ -386,7 +386,8 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
 
         if (pause_ms == 0 || !can_repeat || pauses == REFUSAL_PAUSES_MAX ||
             clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= client_deadline_ns(c)) {
-            client_explain_future(c, f);
+            if (!is_change(r)) /* its text may have to say that the outcome is unknown */
+                client_explain_future(c, f);
             return rc;
         }
         if (!http_pause(c->http, (int)pause_ms)) {

@@ -91,7 +91,7 @@ void client_note_advice(struct client *c, const struct client_request *r,
 /* Returns the advice for a request that has failed at all endpoints, if `advice` is not set. */
 const char *client_advice_for_outage(const struct fail *f);
 /* Rewords F if the request has only waited in vain for the index of `future`. client_do does this
- * itself. */
+ * itself for a read. */
 void client_explain_future(struct client *c, struct fail *f);
 
 /* If the response refuses the password, names the user in `f->lack`. client_do does this itself. */

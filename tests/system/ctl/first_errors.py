@@ -81,7 +81,7 @@ def test_an_index_that_does_not_exist_yet():
             done = m.ctl("--timeout", "2s", "--total-timeout", "3s", *command.split(), status=None, cwd=m.dir)
             return done.returncode in (2, 4) and done.stderr.endswith(wanted)
         # After a stall of this machine, the client may not have heard of the latest index.
-        for command in "get --at 999 /k", "export --at 999", "pull --at 999 /k file":
+        for command in "get --at 999 /k", "export --at 999", "pull --at 999 /k file", "rollback --dry-run --to 999 /k":
             wait_for(lambda command=command: says(command, " index 999 does not exist yet; the latest is %d\n" % latest), command)
         wait_for(lambda: says("get --min-index 999 /k", "may not exist yet, or the member lags behind.\n"), "--min-index")
 
