@@ -8,8 +8,8 @@
        ```
 
 The last bold phrase before a block of `sh` names its hosts, and after commas its conditions. If the text before the block says
-"wait until", the block is repeated until it succeeds. After "this says" or "this prints" comes a part of its output. A step without
-a block links to another procedure. The procedure ends at the first line that is neither indented nor a step."""
+"wait until", the block is repeated until it succeeds. After "this says" or "this prints" comes a part of its output. Every step
+has a block, so that no step is only a link. The procedure ends at the first line that is neither indented nor a step."""
 import dataclasses
 import os
 import pathlib
@@ -25,7 +25,7 @@ class Block:
     hosts: str
     conditions: list
     waits: bool
-    command: str  # empty in a step that only links to another procedure
+    command: str
     says: str = ""
 
 
@@ -33,8 +33,10 @@ class Block:
 class Step:
     number: int
     blocks: list
-    links: list
     text: str  # on one line
+
+    def links_to(self, anchor):
+        return anchor + ")" in self.text
 
 
 def place_of(prose):
@@ -44,7 +46,7 @@ def place_of(prose):
 
 
 def step_of(number, text):
-    *parts, rest = FENCE.split(text)
+    parts = FENCE.split(text)
     blocks, place, prose = [], None, ""
     for before, language, content in zip(parts[::3], parts[1::3], parts[2::3]):
         prose += " ".join(before.split()) + " "
@@ -54,12 +56,8 @@ def step_of(number, text):
             says = re.search(r"[Tt]his (?:says|prints) `([^`]+)`", prose)
             blocks.append(Block(place[0], place[1:], "wait until" in prose.lower(), textwrap.dedent(content), says[1] if says else ""))
             prose = ""
-    links = re.findall(r"\]\(([^)]+)\)", text)
-    if not blocks:
-        assert links, "step %d has neither a command nor a link: %s" % (number, text)
-        hosts, *conditions = place_of(prose + " ".join(rest.split())) or ["your computer"]
-        blocks.append(Block(hosts, conditions, False, ""))
-    return Step(number, blocks, links, " ".join(text.split()))
+    assert blocks, "step %d has no command: %s" % (number, text)
+    return Step(number, blocks, " ".join(text.split()))
 
 
 def procedures_of(text):
@@ -72,15 +70,6 @@ def procedures_of(text):
         assert name not in procedures, name
         procedures[name] = steps
     return procedures
-
-
-def procedure_below(text, anchor):
-    """Returns the name of the first procedure in the section that a link to ANCHOR leads to, or None."""
-    for heading, section in re.findall(r"^#+ (.*)\n((?:(?!#+ ).*\n)*)", text, re.M):
-        found = PROCEDURE.search(section)
-        if found and re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") == anchor:
-            return found.group(1)
-    return None
 
 
 class Manual:
@@ -97,11 +86,3 @@ class Manual:
         """Returns the numbers of the steps that the last step says to repeat for the next member."""
         first, last = re.search(r"repeat steps (\d+) to (\d+)", self.steps(name)[-1].text).groups()
         return range(int(first), int(last) + 1)
-
-    def linked(self, name, number):
-        """Returns the name of the procedure that a step links to."""
-        own_page, steps = self.procedures[name]
-        targets = (link.partition("#") for link in steps[number - 1].links)
-        names = [procedure_below(self.pages.get(page or own_page, ""), anchor) for page, _, anchor in targets]
-        assert any(names), "%s: step %d links to no procedure" % (name, number)
-        return next(filter(None, names))

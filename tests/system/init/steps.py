@@ -128,7 +128,7 @@ def test_a_step_that_sets_data_aside_names_the_commands_for_a_wal_dir(_):
     assert len(found) > 10
     for name, step in found:
         assert commands_of([step]).splitlines() == commands_of(MANUAL.steps("set-data-aside")[::2]).splitlines(), (name, step.number)
-        assert MANUAL.linked(name, step.number) == "set-data-aside", (name, step.number)
+        assert step.links_to("#set-a-members-data-aside"), (name, step.number)
 
 
 def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
@@ -140,12 +140,6 @@ def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
             assert "cp -p --backup=numbered $f $f.old" in commands_of(steps)[:copy.start()], name
             checked.append(name)
     assert {"add-member", "restore", "renew-certificates", "change-ca"} <= set(checked), checked
-
-
-def test_no_step_is_only_a_link(_):
-    links = [(name, step.number) for name, (page, steps) in MANUAL.procedures.items() for step in steps
-             if page in PAGES and not commands_of([step])]
-    assert not links, links
 
 
 if __name__ == "__main__":

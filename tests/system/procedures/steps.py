@@ -100,7 +100,6 @@ class Steps:
         for number in numbers or range(1, len(self.steps) + 1):
             self.left.discard(number)
             for block in self.steps[number - 1].blocks:
-                assert block.command, "%s: step %d is a link, so follow it" % (self.name, number)
                 printed = {address_of(host): self.type_on_host(number, block, address_of(host), members, status)
                            for host, members in self.turns(block)}
                 outputs = printed or outputs
@@ -118,14 +117,6 @@ class Steps:
 
     def type_rest(self):
         self.type_before(len(self.steps) + 1)
-
-    def follow(self, number, run, *arguments):
-        """For a step that links to another procedure: calls RUN(site, its steps, *ARGUMENTS) for each host on which the step applies.
-        Without ARGUMENTS, a step for other hosts than your computer passes the host."""
-        self.left.discard(number)
-        for host, _ in self.turns(self.steps[number - 1].blocks[0]):
-            with Steps(self.site, MANUAL.linked(self.name, number)) as linked:
-                run(self.site, linked, *(arguments or ([] if host == ADMIN else [host])))
 
     def skip(self, *numbers):
         """For steps that this run does not need, by the words of the page."""
@@ -174,7 +165,7 @@ class Steps:
 
     def type_on_host(self, number, block, host, members, status):
         """A step that sets data aside sends a host with a --wal-dir to other commands."""
-        if not any(link.endswith("#set-a-members-data-aside") for link in self.steps[number - 1].links):
+        if not self.steps[number - 1].links_to("#set-a-members-data-aside"):
             return self.type_block(number, block, host, members, status)
         if self.site.has_wal_dir(host):
             with Steps(self.site, "set-data-aside") as instead:
