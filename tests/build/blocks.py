@@ -10,7 +10,10 @@ output, goes into a fence that names its language, `text` if there is no better 
     ```sh in a procedure         by the test that names the procedure; see lib/procedure.py
     <!-- run by TEST -->         by that file, which must name the page
 
-For any other, write <!-- not run: REASON --> above it."""
+For any other, write <!-- not run: REASON --> above it.
+
+A reader does not see the hidden lines of lib/page.py, so they must not create what an example needs. One that writes a key or a file
+ends with a shell comment that says why the reader can do without it, such as `# plays the second terminal`."""
 import os
 import pathlib
 import re
@@ -20,7 +23,9 @@ from lib.harness import run
 from lib.procedure import PROCEDURE
 
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
+PAGES = [TOP / "README.md", *sorted(TOP.glob("doc/*.md"))]
 SHELLS = "", "sh", "bash", "shell", "sh-session", "console"
+WRITES = re.compile(r"\bcopse (set|mk|mkdir|incr|txn|push|import|backup|user add)\b|-X (PUT|POST)|\b(cp|mkdir|touch) |(?<![>2])>(?![>&]|/dev/null)")
 
 
 def blocks_of(text):
@@ -67,13 +72,18 @@ def blocks_not_run(page, text, tests):
             and not any(is_explained(comment, page, tests) for comment in comments)]
 
 
+def hidden_writes(text):
+    """Returns the line numbers of the hidden lines that write a key or a file without giving a reason."""
+    return [number for number, line in enumerate(text.splitlines(), 1)
+            if (hidden := re.fullmatch(r"<!-- \$ (.*) -->", line)) and WRITES.search(hidden[1]) and " # " not in hidden[1]]
+
+
 def test_every_block_is_run_or_says_why_not():
     paths = [*TOP.glob("tests/system/**/*.py"), *TOP.glob("tests/build/*"), *TOP.glob("tools/*")]
     tests = {str(path.relative_to(TOP)): path.read_text(encoding="utf-8") for path in paths if path.is_file()}
-    pages = [TOP / "README.md", *sorted(TOP.glob("doc/*.md"))]
-    assert len(pages) > 10
+    assert len(PAGES) > 10
     not_run = ["%s:%d" % (page.relative_to(TOP), number)
-               for page in pages for number in blocks_not_run(page.name, page.read_text(encoding="utf-8"), tests)]
+               for page in PAGES for number in blocks_not_run(page.name, page.read_text(encoding="utf-8"), tests)]
     assert not not_run, "no test runs the blocks at %s. The top of tests/build/blocks.py says what to do" % ", ".join(not_run)
 
 
@@ -91,6 +101,18 @@ def test_each_kind_of_block_is_judged():
                            ("<!-- procedure typed -->\n" + step + "\nThen:\n\n" + step, [12]),
                            ("<!-- procedure forgotten -->\n" + step, [4])):
         assert blocks_not_run("page.md", text, tests) == expected, (text, blocks_not_run("page.md", text, tests))
+
+
+def test_no_hidden_line_creates_what_an_example_needs():
+    found = ["%s:%d" % (page.relative_to(TOP), number) for page in PAGES for number in hidden_writes(page.read_text(encoding="utf-8"))]
+    assert not found, "show the reader the commands at %s. The top of tests/build/blocks.py has the exceptions" % ", ".join(found)
+
+
+def test_each_kind_of_hidden_line_is_judged():
+    for command in "copse set /a 1", "ssh m1 'copse push a /a'", "curl $url -X PUT", "echo 1 >a", "mkdir a":
+        assert hidden_writes("Text.\n<!-- $ %s -->\n" % command) == [2], command
+    for command in "until copse get /a >/dev/null 2>&1; do :; done", "echo 'bake: 1s' >>a.yaml", "copse set /a 1 & # plays the second terminal":
+        assert not hidden_writes("<!-- $ %s -->\n" % command), command
 
 
 if __name__ == "__main__":

@@ -14,6 +14,9 @@ In the page:
 
     <!-- needs PROGRAM -->    what follows, up to the next heading, is left out where there is no such program
 
+A reader must get the same results without the hidden lines. So such a line may wait, shorten a wait, remove a race, clean up, start
+servers or play a second terminal, but it creates no key or file that a visible command needs. tests/build/blocks.py checks that.
+
 Ports of 127.0.0.1 in commands become free ones. What differs between two runs is compared by its form: ids, times, times
 to live, who leads. Standard library only."""
 import os
