@@ -100,5 +100,3 @@ void options_warn(const struct options *o);
 void options_warn_tls(const struct options *o, bool is_proxy);
 /* Logs each setting that --join wins over. */
 void options_log_join(const struct options *o);
-/* Of the library that reads the file. */
-const char *options_yaml_version(void);
