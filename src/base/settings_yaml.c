@@ -2,6 +2,8 @@
 
 #include "base/mem.h"
 #include "base/saved_text.h"
+#include "base/voice.h"
+#include "base/yaml_hint.h"
 
 #include <yaml.h>
 
@@ -45,8 +47,15 @@ static int next(struct reading *r)
     const char *problem = r->parser.problem != NULL ? r->parser.problem : "cannot be read";
     if (r->parser.error == YAML_READER_ERROR)
         return err_set(r->e, ERR_USAGE, "%s: not UTF-8 text: %s", r->path, problem);
-    return err_set(r->e, ERR_USAGE, "%s:%zu: not YAML: %s", r->path,
-                   r->parser.problem_mark.line + 1, problem);
+
+    size_t line = r->parser.problem_mark.line + 1;
+    struct buf hint = {0};
+
+    yaml_hint_add(&hint, r->text, line);
+    err_set(r->e, ERR_USAGE, "%s:%zu: not YAML: %s%s", r->path, line, problem,
+            VOICE(buf_cstr(&hint), ""));
+    buf_fini(&hint);
+    return ERR_USAGE;
 }
 
 static bool is_null(const yaml_event_t *event)

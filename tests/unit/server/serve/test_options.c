@@ -329,6 +329,7 @@ static const struct file_row files[] = {
     {"just words\n", ":1: settings as"},
     {"name: a\n---\nname: b\n", "the file must contain only one document"},
     {"name: [a\n", "not YAML"},
+    {"cors: *\n", "begins with *, put it in quotes"},
     {"name: \xff\n", "not UTF-8"},
     {"name: \"a\\0b\"\n", ":1: a value must not have a NUL in it: name"},
     {"heartbeat-interval: many\n", ":1: heartbeat-interval: it takes a whole number"},
