@@ -111,6 +111,18 @@ bool memory_hold_piece(struct memory_hold *hold, size_t bytes)
     return true;
 }
 
+void memory_hold_shared(struct memory_budget *budget, atomic_uint *holders, size_t bytes)
+{
+    if ((*holders)++ == 0 && budget != NULL)
+        budget->clients.pools[POOL_READS].held_bytes += bytes;
+}
+
+void memory_release_shared(struct memory_budget *budget, atomic_uint *holders, size_t bytes)
+{
+    if (--*holders == 0 && budget != NULL)
+        budget->clients.pools[POOL_READS].held_bytes -= bytes;
+}
+
 size_t memory_hold_most(const struct memory_budget *budget)
 {
     return budget != NULL ? (size_t)(atomic_load(&budget->spare_bytes) / 2) : SIZE_MAX;

@@ -76,6 +76,10 @@ static inline void memory_release(struct memory_hold *hold)
     if (hold->bytes > 0)
         memory_hold_anyway(hold, 0);
 }
+/* Several responses send the same BYTES, which exist already. They count once among the reads, as
+ * long as *HOLDERS is above 0. Each response calls the first function, and later the second. */
+void memory_hold_shared(struct memory_budget *budget, atomic_uint *holders, size_t bytes);
+void memory_release_shared(struct memory_budget *budget, atomic_uint *holders, size_t bytes);
 /* For those who know the size before they allocate: the most that one hold should ever take, and
  * the most that a new one can take now. */
 size_t memory_hold_most(const struct memory_budget *budget);

@@ -15,6 +15,8 @@ struct event {
     bool dir;      /* the node is (was) a directory */
     bool refresh;  /* nobody is told; keeps its place in the history */
     bool replaced; /* a node stood there before: decides 200 or 201 */
+    /* To how many pollers the server is sending it. Only this and `refs` ever change. */
+    atomic_uint pollers;
     uint64_t index;
     uint32_t path_len, json_len;
     char bytes[]; /* the path, then the JSON line with its newline */

@@ -430,19 +430,14 @@ static void answer(struct client_watch *s)
         return;
     }
     k->counted = COUNTED_NOT; /* etcd counts a wait only if it fails */
-
-    /* A large event is sent as if the client had waited for it. Then it counts once for all
-     * watchers, and takes no memory from reads. */
-    struct event *first = stream->queue.n > 0 ? watch_queue_at(&stream->queue, 0) : NULL;
-
-    if (stream->spec.stream || first == NULL || watch_line_is_end(first) ||
-        first->json_len > MEMORY_CLAIM_SMALL) {
+    if (stream->spec.stream || stream->queue.n == 0 ||
+        watch_line_is_end(watch_queue_at(&stream->queue, 0))) {
         reply_stream(k, &r);
         return;
     }
     r.event = take_line(s); /* the history had it */
     client_watch_done(s);
-    reply_send_chunked(k, &r);
+    reply_send_polled(k, &r);
 }
 
 static void run(struct client_watch *s)

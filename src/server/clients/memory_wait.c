@@ -78,6 +78,8 @@ static void look_for_stall(struct request *k)
 
     if (k->listing != NULL)
         bytes += api_listing_held_bytes(k->listing);
+    if (k->polled != NULL) /* its share, rounded up */
+        bytes += (k->polled->json_len - 1) / atomic_load(&k->polled->pollers) + 1;
     if (bytes > 0 && k->conn->stage != HTTPD_WAITING) {
         uint64_t progress = progress_of(k);
 
@@ -116,10 +118,7 @@ static void cut(struct request *k)
         request_drop_body(k);
         return;
     }
-    memory_claim_end(&k->work_memory);
-    memory_release(&k->piece);
-    api_listing_free(k->listing);
-    k->listing = NULL;
+    request_drop_response(k);
     httpd_close(k->conn);
 }
 

@@ -187,7 +187,7 @@ static void check_location(const struct request *k, struct api_reply *r)
 static void send_whole(struct request *k, struct api_reply *r, size_t chunk_above)
 {
     check_location(k, r);
-    if (r->memory.bytes == 0)
+    if (r->memory.bytes == 0 && k->polled == NULL)
         memory_claim_resize(&k->work_memory, r->event != NULL ? r->event->json_len : r->body.len);
 
     struct httpd_response head = begin(k, r);
@@ -215,8 +215,12 @@ void reply_send(struct request *k, struct api_reply *r)
     send_whole(k, r, CHUNK_ABOVE);
 }
 
-void reply_send_chunked(struct request *k, struct api_reply *r)
+void reply_send_polled(struct request *k, struct api_reply *r)
 {
+    if (r->event->json_len > MEMORY_CLAIM_SMALL) {
+        k->polled = event_ref(r->event);
+        memory_hold_shared(k->work_memory.hold.budget, &k->polled->pollers, k->polled->json_len);
+    }
     send_whole(k, r, 0);
 }
 

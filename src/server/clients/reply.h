@@ -7,8 +7,9 @@
 #define CAUSE_STOPPED "etcdserver: server stopped"
 
 void reply_send(struct request *k, struct api_reply *r);
-/* Chunked whatever the size: the reply of a watch whose only event is already there. */
-void reply_send_chunked(struct request *k, struct api_reply *r);
+/* The reply of a watch whose only event is already there. It is chunked whatever its size, and the
+ * event counts once for all clients that get it. */
+void reply_send_polled(struct request *k, struct api_reply *r);
 /* Sends the head of a listing, or of a watch. In that case K is gone afterwards. */
 void reply_stream(struct request *k, struct api_reply *r);
 /* The next piece of the listing. */

@@ -57,6 +57,20 @@ bool request_add_body(struct request *k, struct span bytes)
     return true;
 }
 
+void request_drop_response(struct request *k)
+{
+    if (k->listing != NULL)
+        api_listing_free(k->listing);
+    k->listing = NULL;
+    memory_release(&k->piece);
+    memory_claim_end(&k->work_memory);
+    if (k->polled == NULL)
+        return;
+    memory_release_shared(k->work_memory.hold.budget, &k->polled->pollers, k->polled->json_len);
+    event_unref(k->polled);
+    k->polled = NULL;
+}
+
 struct span request_cert_user(const struct request *k)
 {
     if (!k->worker->server->conf.cert_is_user || k->conn->tls == NULL || k->conn->tls->cn == NULL)
@@ -77,12 +91,9 @@ void request_free(struct request *k)
 {
     if (k->conn != NULL)
         client_of(k->conn)->request = NULL;
-    if (k->listing != NULL)
-        api_listing_free(k->listing);
-    memory_release(&k->piece);
+    request_drop_response(k);
     secret_free(k->secret);
     request_drop_body(k);
-    memory_claim_end(&k->work_memory);
     buf_fini(&k->if_match);
     buf_fini(&k->if_none_match);
     mem_free(k);

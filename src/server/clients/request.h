@@ -54,6 +54,7 @@ struct request {
     struct quorum_read *read;    /* while the engine has it */
     struct api_listing *listing; /* gives the rest of the reply */
     struct memory_hold piece;    /* what it gave last, or a whole list */
+    struct event *polled;        /* the large event that is its response, or NULL; one reference */
 };
 
 static inline struct client *client_of(struct httpd_conn *conn)
@@ -71,5 +72,7 @@ void request_abandon(struct request *k);
 bool request_add_body(struct request *k, struct span bytes) CP_MUST_CHECK;
 /* Frees the body, in which there may be a password. */
 void request_drop_body(struct request *k);
+/* Releases all memory that counts for the response, which has been sent or will never be. */
+void request_drop_response(struct request *k);
 /* The user that the client's certificate names; ptr NULL: none, or it does not count. */
 struct span request_cert_user(const struct request *k);

@@ -106,6 +106,24 @@ def test_a_backup_that_ends_early_is_logged():
             m.logs("a listing or backup found no memory for a large value")
 
 
+def test_pollers_of_one_event_leave_room_for_a_large_read():
+    with member(64) as m:
+        index = m.put("/large", LARGE)
+        with crowd(m, ["GET /v2/keys/large?wait=true&waitIndex=%d" % index] * 100, segment_bytes=536) as statuses:
+            assert statuses == {200: 100}, statuses
+            assert m.ask("GET", "/v2/keys/large", headers=IMPATIENT).status == 200 and "http.client_cut" not in m.log()
+
+
+def test_stalled_pollers_are_cut_if_their_events_are_in_the_way():
+    with member() as m, contextlib.ExitStack() as stack:
+        for _ in range(7):
+            m.ask("DELETE", "/v2/keys/large")
+            poll = "GET /v2/keys/large?wait=true&waitIndex=%d" % m.put("/large", LARGE * 2)
+            assert stack.enter_context(crowd(m, [poll] * 3, segment_bytes=536)) == {200: 3}
+        wait_for(lambda: m.ask("GET", "/v2/keys/large").status == 200, "no room to read")
+        m.logs("http.client_cut")
+
+
 def test_responses_of_writes():
     """Each repeats too little to be counted as a copy of a large value."""
     needs_files(900)

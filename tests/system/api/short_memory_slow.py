@@ -2,7 +2,6 @@
 transfers would take minutes, so the link becomes fast STEADY_S after the last client has been admitted or refused."""
 import asyncio
 import contextlib
-import itertools
 
 from short_memory_clients import Connection, request
 from short_memory_loads import KB, MB, Load, put, running
@@ -50,39 +49,57 @@ async def end_small_requests(site):
     await asyncio.to_thread(site.finish_beside)  # while the slow clients go on
 
 
-async def read_slowly(site, what, paths, meanwhile=()):
-    """The requests of MEANWHILE are sent after all clients have been admitted or refused."""
-    async def begin(connection, path):
+@contextlib.asynccontextmanager
+async def slow_readers(site, what):
+    """Returns a function that starts some readers on a path, and waits until each is admitted or refused."""
+    async def begin(path):
+        connection = SlowConnection(site)
         await connection.send(*request("GET", path))
         if (status := await connection.read_head()) != 200:
             site.count(what, status)
         else:
-            readers.append(asyncio.create_task(read_large_value(site, what, connection)))
-    connections, readers = [SlowConnection(site) for _ in range(CLIENTS)], []
+            readers[connection] = asyncio.create_task(read_large_value(site, what, connection))
+    readers = {}
     begin_small_requests(site)
-    await asyncio.gather(*map(begin, connections, itertools.cycle(paths)))
-    await site.prepare(meanwhile)
+    yield lambda count, path: asyncio.gather(*(begin(path) for _ in range(count)))
     await end_small_requests(site)
-    for connection in connections:
+    for connection in readers:
         connection.is_slow = False
-    await asyncio.gather(*readers)
+    await asyncio.gather(*readers.values())
+
+
+async def write_event(site):
+    """Returns the path with which a client polls for it."""
+    index = site.member.index() + 1
+    await site.prepare([put(LARGE_KEY, LARGE_BYTES)])
+    return "/v2/keys%s?wait=true&waitIndex=%d" % (LARGE_KEY, index)
 
 
 async def pollers(site):
-    index = site.member.index() + 1
-    await site.prepare([put(LARGE_KEY, LARGE_BYTES)])
-    await read_slowly(site, "poll", ["/v2/keys%s?wait=true&waitIndex=%d" % (LARGE_KEY, index)])
+    path = await write_event(site)
+    async with slow_readers(site, "poll") as start:
+        await start(CLIENTS, path)
+
+
+async def lagging_pollers(site):
+    """Each has its own event. Together these take up to a third of the limit, which is more than watchers may leave unread."""
+    async with slow_readers(site, "poll") as start:
+        for _ in range(min(site.limit_mib * MB // 3 // LARGE_BYTES, 50)):
+            await start(1, await write_event(site))
 
 
 async def streams(site):
-    paths = ["/v2/keys/slow?wait=true&recursive=true&stream=true", "/v2/watch?tree=/slow&since=now"]
-    await read_slowly(site, "watch", paths, meanwhile=[put(LARGE_KEY, LARGE_BYTES)])
+    async with slow_readers(site, "watch") as start:
+        await start(CLIENTS // 2, "/v2/keys/slow?wait=true&recursive=true&stream=true")
+        await start(CLIENTS // 2, "/v2/watch?tree=/slow&since=now")
+        await write_event(site)
 
 
 def readers_of(path):
     async def run(site):
         await site.prepare([put(LARGE_KEY, LARGE_BYTES), put("/slow/more", 1)])
-        await read_slowly(site, "large read", [path])
+        async with slow_readers(site, "large read") as start:
+            await start(CLIENTS, path)
     return run
 
 
@@ -130,6 +147,6 @@ def slow(name, load, has_proxy):
     return Load("slow-" + name + "-proxy" * has_proxy, run, has_proxy=has_proxy)
 
 
-KINDS = {"pollers": pollers, "streams": streams, "states": readers_of("/v2/watch?tree=/slow"),
+KINDS = {"pollers": pollers, "lagging-pollers": lagging_pollers, "streams": streams, "states": readers_of("/v2/watch?tree=/slow"),
          "values": readers_of("/v2/keys" + LARGE_KEY), "listings": readers_of("/v2/keys/slow"), "uploads": uploads}
 SLOW_LOADS = [slow(name, load, has_proxy) for name, load in KINDS.items() for has_proxy in (False, True)]

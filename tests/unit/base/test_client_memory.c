@@ -82,6 +82,20 @@ TEST(an_ordinary_read_exceeds_a_full_pool_while_memory_is_free)
     ck_assert(!ask(4, POOL_READS, 10000));
 }
 
+TEST(shared_bytes_count_once_until_the_last_response_ends)
+{
+    atomic_uint holders = 0;
+
+    for (unsigned i = 0; i < 3; i++)
+        memory_hold_shared(&budget, &holders, 8 * MIB);
+    ck_assert(ask(0, POOL_READS, 8 * MIB) && !ask(1, POOL_READS, MIB));
+    for (unsigned i = 0; i < 3; i++) {
+        expect(MEMORY_NOTHING, NULL);
+        memory_release_shared(&budget, &holders, 8 * MIB);
+    }
+    expect(MEMORY_GRANTED, &claims[1]);
+}
+
 TEST(small_claims_and_other_pools_pass_the_queue)
 {
     ck_assert(ask(0, POOL_WRITES, 9 * MIB) && ask(1, POOL_WRITES, 3 * MIB));
