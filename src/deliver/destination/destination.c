@@ -176,8 +176,8 @@ bool destination_can_lose_state(const struct destination *d)
            S_ISDIR(top.stx_mode) && file_tree_is_mount(&top);
 }
 
-/* Returns the name of a state at the top of the destination, or NULL. A state that is beside a file
- * or directory of its name does not count, because it is that of another pull. */
+/* Returns the name of a state at the top of the destination, or NULL. That of another pull does not
+ * count: it is beside a file or directory of its name, or records where its files are. */
 static const char *find_inner_state(const struct destination *d, const struct buf *paths)
 {
     for (size_t at = 0; at < paths->len; at += strlen(paths->ptr + at) + 1) {
@@ -191,25 +191,27 @@ static const char *find_inner_state(const struct destination *d, const struct bu
         bool is_alone = access(neighbour, F_OK) != 0;
 
         mem_free(neighbour);
-        if (is_alone || strcmp(name, strrchr(d->work_path.ptr, '/') + 1) == 0)
+        if ((is_alone && !destination_is_state_of_another(d, name)) ||
+            strcmp(name, strrchr(d->work_path.ptr, '/') + 1) == 0)
             return name;
     }
     return NULL;
 }
 
-/* The command removes our own unused state first, because mv would move the old one into it. */
+/* The command removes our own unused state first, because mv would move the old one into it. If
+ * a long path cuts the message, the open parenthesis keeps a shell from running the rest. */
 static int refuse_misnamed_state(const struct destination *d, const char *name, struct err *e)
 {
-    struct buf from = {0}, to = {0};
-    char *path = mem_printf("%s/%s", d->path.ptr, name);
+    struct buf directory = {0}, from = {0}, to = {0};
 
-    shell_word(&from, span_of(path));
-    shell_word(&to, buf_as_span(&d->work_path));
+    shell_word(&directory, buf_as_span(&d->path));
+    shell_word(&from, span_of(name));
+    shell_word(&to, span_of(d->spared.state));
     err_set(e, ERR_USAGE,
             "holds a state under another name. If this directory had that name before, rename the "
-            "state: rm -r %s && mv %s %s",
-            buf_cstr(&to), buf_cstr(&from), buf_cstr(&to));
-    mem_free(path);
+            "state: (cd %s && rm -r %s && mv %s %s)",
+            buf_cstr(&directory), buf_cstr(&to), buf_cstr(&from), buf_cstr(&to));
+    buf_fini(&directory);
     buf_fini(&from);
     buf_fini(&to);
     return ERR_USAGE;

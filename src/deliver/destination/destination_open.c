@@ -199,6 +199,23 @@ static bool is_our_state(const struct destination *d, int home, struct buf *owne
     return !exists(buf_cstr(owner));
 }
 
+bool destination_is_state_of_another(const struct destination *d, const char *name)
+{
+    struct buf owner = {0};
+    struct err ignored;
+    int home = open(d->path.ptr, OPEN_DIRECTORY);
+    struct state_dir state = {openat(home, name, OPEN_DIRECTORY), name};
+    bool is_of_another = state.fd >= 0 && state_file_read(state, RECORD, &owner, &ignored) == 0 &&
+                         exists(buf_cstr(&owner)) && !leads_to(owner.ptr, home);
+
+    if (state.fd >= 0)
+        close(state.fd);
+    if (home >= 0)
+        close(home);
+    buf_fini(&owner);
+    return is_of_another;
+}
+
 static int check_record(const struct destination *d, int home, struct err *e)
 {
     struct buf owner = {0};

@@ -190,10 +190,18 @@ def test_advice_for_a_volume_under_another_name_works():
         (m.dest / "before").touch()  # now it looks like the state of another pull, which must keep it
         assert "was not written by pull" in m.pull(*INSIDE, status=1).stderr
         (m.dest / "before").unlink()
-        follow_advice(error, "rm -r")
+        follow_advice(error, "(cd ")
         m.pull(*INSIDE)
         assert delivered(m) == {"-first": b"1", "a": b"new"}
         (m.dest / ".other.copse").mkdir()  # no advice removes a state that is in use
+        assert "was not written by pull" in m.pull(*INSIDE, status=1).stderr
+
+
+def test_no_advice_takes_the_state_of_another_destination():
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.dest.mkdir()
+        m.ctl("pull", *INSIDE, "/web", "other")
         assert "was not written by pull" in m.pull(*INSIDE, status=1).stderr
 
 
