@@ -30,7 +30,7 @@ static bool begins_with_any(struct span text, const char *characters)
 /* Returns the first item of a list in [ ] that needs quotes, or else the whole value. */
 static struct span find_suspect(struct span value)
 {
-    for (struct span rest = span_from(value, 1); rest.len > 0;) {
+    for (struct span rest = span_from(value, value.ptr[0] == '['); rest.len > 0;) {
         struct span item = skip_spaces(span_cut(&rest, ','));
 
         if (begins_with_any(item, "*&!|>%@`") ||
@@ -44,8 +44,10 @@ void yaml_hint_add(struct buf *out, struct span text, size_t line_number)
 {
     struct span value = value_on_line(text, line_number);
     bool is_shell_test = span_contains(value, SPAN("] &&")) || span_contains(value, SPAN("] ||"));
+    /* Quoted items before a comma may continue a list of the line above. */
+    bool continues_list = begins_with_any(value, "\"'") && span_contains(value, SPAN(","));
 
-    if (begins_with_any(value, "[") && !is_shell_test)
+    if ((begins_with_any(value, "[") || continues_list) && !is_shell_test)
         value = find_suspect(value);
     if (span_contains(text, SPAN("\n\t")))
         buf_lit(out, "; YAML is indented with spaces, not tabs");

@@ -63,6 +63,7 @@ def test_text_without_quotes_gets_advice(r):
         ("reload: echo note: done", "if a value is text with a colon, put it in quotes"),
         ("health: ! grep -q bad dest", "text that begins with ! needs quotes"),
         ("layer: [/a,\n  /hosts/{host}.yaml]", "in [ ], a value with { needs quotes"),
+        ('layer: ["/a",\n  "/b", /hosts/{host}.yaml]', "in [ ], a value with { needs quotes"),
         ("dest: a\n  key: b", None),
         ('reload: "a: \\q"', None),
     ]:
