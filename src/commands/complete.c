@@ -1,6 +1,7 @@
 #include "commands/complete.h"
 
 #include "base/mem.h"
+#include "base/voice.h"
 #include "commands/commands.h"
 #include "commands/ctl.h"
 
@@ -71,7 +72,8 @@ static void enter_command(struct line *l, const char *name)
     if (l->wants_topic || l->wants_command)
         return;
     if (c != NULL) {
-        add_options(l, c->defs, c->defs_count);
+        add_options(l, c->defs,
+                    c->defs_count - (voice_get() == VOICE_ETCD ? c->copse_only_defs : 0));
         l->arguments = span_of(c->arguments);
     } else if (strcmp(name, "serve") == 0) {
         for (size_t i = 0; l->next_flag(&i, &flag, &value, &text);)

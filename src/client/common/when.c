@@ -212,6 +212,19 @@ enum exit_status when_option(const struct opts *o, const char *name, struct buf 
     return EXIT_ARGUMENTS;
 }
 
+/* A member without a leader may lack an index that others have. */
+static bool is_member_sound(struct session *s)
+{
+    const struct client_request list = {.method = "GET", .path = SPAN("/v2/members")};
+    struct http_reply reply = {0};
+    struct fail f = {0};
+    bool is_sound = client_do(&s->client, &list, &reply, &f) == 0 && reply.condition == HTTP_SOUND;
+
+    http_reply_fini(&reply);
+    fail_fini(&f);
+    return is_sound;
+}
+
 enum exit_status when_check_index(struct session *s, const struct opts *o, const char *name,
                                   const char *key)
 {
@@ -237,8 +250,7 @@ enum exit_status when_check_index(struct session *s, const struct opts *o, const
         if (after > index)
             status = doubt(o, name, text);
     }
-    if (reply.condition != HTTP_SICK && num_u64(buf_as_span(&reply.etcd_index), &latest) &&
-        latest < index)
+    if (num_u64(buf_as_span(&reply.etcd_index), &latest) && latest < index && is_member_sound(s))
         s->client.future = (struct client_future){.wanted = index, .latest = latest};
     json_decref(root);
     http_reply_fini(&reply);

@@ -70,6 +70,7 @@ def test_the_peer_port():
             code, text = copse("--endpoints", m.peer, *command.split())
             assert code != 0 and text.splitlines()[-1].startswith("Give the client port"), (command, text)
         assert "it may be a peer port" in copse("--endpoints", m.peer, "pull", "/k", m.dir + "/file")[1]
+        assert "give its client port" in copse("--endpoints", m.peer, "status")[1]
 
 
 def test_an_index_that_does_not_exist_yet():
@@ -84,6 +85,24 @@ def test_an_index_that_does_not_exist_yet():
         for command in "get --at 999 /k", "export --at 999", "pull --at 999 /k file", "rollback --dry-run --to 999 /k":
             wait_for(lambda command=command: says(command, " index 999 does not exist yet; the latest is %d\n" % latest), command)
         wait_for(lambda: says("get --min-index 999 /k", "may not exist yet, or the member lags behind.\n"), "--min-index")
+
+
+def test_a_member_without_a_leader_cannot_know_whether_an_index_exists():
+    with Cluster(3) as g:
+        g.start()
+        survivor, *others = g.all
+        survivor.insist("/k", "v")
+        survivor.ctl("history", "--keep", "1d", "/")
+        for m in others:
+            m.kill()
+        wait_for(lambda: survivor.ask("GET", "/v2/members").headers.get("X-Copse-Quorum") == "false", "it does not notice")
+        for sync in [], ["--no-sync"]:
+            error = survivor.ctl(*sync, "--timeout", "2s", "--total-timeout", "3s", "get", "--at", "999", "/k", status=None).stderr
+            assert error and "does not exist yet" not in error, error
+
+
+def test_completion_offers_no_option_that_is_refused():
+    assert "--force" in copse("__complete", "rm", "--")[1] and "--force" not in copse("etcdctl", "__complete", "rm", "--")[1]
 
 
 def test_backup_without_a_file():
