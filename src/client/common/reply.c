@@ -22,7 +22,7 @@ static void reword_foreign(const struct http_reply *r, struct fail *f)
     if (reply_lacks_route(r))
         buf_lit(&f->text, "the endpoint does not serve the v2 API; it may be a peer port");
     else
-        buf_printf(&f->text, "the response is not one of the v2 API (HTTP status %d)", r->status);
+        buf_printf(&f->text, "the response is not from the v2 API (HTTP status %d)", r->status);
 }
 
 int reply_json(const struct http_reply *r, json_t **root, struct fail *f)
@@ -120,7 +120,7 @@ int reply_invalid_json(struct fail *f)
 {
     buf_clear(&f->text);
     buf_printf(&f->text,
-               VOICE("the response is not one of the v2 API",
+               VOICE("the response is not from the v2 API",
                      "client: response is invalid json. The endpoint is probably not valid "
                      "etcd cluster endpoint"));
     return ERR_MALFORMED;
