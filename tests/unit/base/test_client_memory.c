@@ -238,7 +238,18 @@ static unsigned draw(unsigned *state, unsigned n)
     return (*state >> 8) % n;
 }
 
-/* Random claims come, end and stall. No pool is ever overfilled, and no claim waits for ever. */
+static size_t bytes_of_ordinary_reads(void)
+{
+    size_t bytes = 0;
+
+    for (const struct memory_claim *c = claims; c < claims + CLAIMS; c++)
+        if (c->hold.pool == POOL_READS && c->hold.bytes <= 65536)
+            bytes += c->hold.bytes;
+    return bytes;
+}
+
+/* Random claims come, end and stall. Only ordinary reads ever overfill a pool, and no claim waits
+ * for ever. */
 TEST(every_claim_is_granted_in_the_end, .times = 20)
 {
     static const size_t sizes[POOLS] = {16 * MIB, 12 * MIB, 8 * MIB};
@@ -260,6 +271,7 @@ TEST(every_claim_is_granted_in_the_end, .times = 20)
                 memory_claim_end(s.claim);
         }
         for (unsigned pool = 0; pool < POOLS; pool++)
-            ck_assert_uint_le(budget.clients.pools[pool].held_bytes, sizes[pool]);
+            ck_assert_uint_le(budget.clients.pools[pool].held_bytes,
+                              sizes[pool] + (pool == POOL_READS ? bytes_of_ordinary_reads() : 0));
     }
 }
