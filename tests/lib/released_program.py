@@ -32,8 +32,8 @@ ${CC:-cc} -std=gnu11 -pthread -O0 -w -include config.h -I. -Isrc -DUI_DIR="\\"$p
     unit*.c -o new $(pkg-config --libs $libraries) -lm
 mv new src/copse
 """
-# What a source file has for itself: the last word of such a line, in front of what it is.
-OWN_NAME = re.compile(r"^(?:CP_\w+(?:\(.*?\))? )?(?:static|struct|enum|const|#define)\b[^\n=;({]*?\b(\w+)(?: ?[=;({\[]| \d+$|$)", re.M)
+# What a source file has for itself: the last word of such a line, in front of what it is. A table may be named after its `}`.
+OWN_NAME = re.compile(r"^(?:CP_\w+(?:\(.*?\))? )?(?:(?:static|struct|enum|const|#define)\b|\} )[^\n=;({]*?\b(\w+)(?: ?[=;({\[]| \d+$|$)", re.M)
 # Each of these has a name for itself that is also in a header.
 COMPILED_ALONE = {"lease_list.c", "load_events.c", "tree_line.c"}
 
