@@ -377,13 +377,20 @@ def test_little_memory():
 
 
 def test_slow_uploads_keep_no_small_write_out():
-    """Their bodies take the 16 MiB that this proxy has for bodies, to the last byte."""
+    """Their bodies take the 16 MiB that this proxy has for bodies, until less than a small one is left."""
+    def upload(size):
+        client = stack.enter_context(p.connect())
+        client.sendall(b"PUT /v2/keys/a?raw HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n" % (size + 1) + b"x" * size)
+
+    def is_full():
+        upload(small + 1)
+        return p.ask("PUT", "/v2/keys/a?raw", "x" * (small + 1)).status == 503
+    small = 8192
     with Member() as m, Proxy("--max-memory", "64M", of=[m]) as p, contextlib.ExitStack() as stack:
-        for size in [1 << 20] * 17 + [1 << n for n in range(19, 13, -1)] + [9000] * 9:
-            upload = stack.enter_context(p.connect())
-            upload.sendall(b"PUT /v2/keys/a?raw HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n" % (size + 1) + b"x" * size)
-        wait_for(lambda: p.ask("PUT", "/v2/keys/a?raw", "x" * 20000).status == 503, "the proxy has room")
-        assert p.ask("PUT", "/v2/keys/small?raw", "x" * 8192).status == 201
+        for _ in range(17):
+            upload(1 << 20)
+        wait_for(is_full, "the proxy has room")
+        assert p.ask("PUT", "/v2/keys/small?raw", "x" * small).status == 201
 
 
 def test_few_descriptors():
