@@ -103,7 +103,7 @@ def test_the_file_takes_what_the_servers_takes(r):
         settle(r, common + "upcase: %s\n" % word)
         done = subprocess.run([os.environ["COPSE"], *PATIENT, *PULL], cwd=r.home, env=r.env, capture_output=True, text=True, check=False)
         assert (done.stdout, done.stderr) == (printed, ""), done
-    for text, message in ("upcase: maybe", "invalid boolean"), ("template:", "is empty; write ~"), ("key: ~", "key is missing"):
+    for text, message in ("upcase: maybe", "takes true or false"), ("template:", "is empty; write ~"), ("key: ~", "key is missing"):
         settle(r, text)
         assert message in r.ctl(*PULL, status=1).stderr
     settle(r, "endpoints: [[a]]")
