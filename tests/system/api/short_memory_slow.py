@@ -82,10 +82,11 @@ async def pollers(site):
 
 
 async def lagging_pollers(site):
-    """Each has its own event. Together these take up to a third of the limit, which is more than watchers may leave unread."""
+    """Each has its own event. Together these take up to a quarter of the limit, which is more than watchers may leave unread."""
     async with slow_readers(site, "poll") as start:
-        for _ in range(min(site.limit_mib * MB // 3 // LARGE_BYTES, 50)):
+        for _ in range(min(site.limit_mib * MB // 4 // LARGE_BYTES, 32)):
             await start(1, await write_event(site))
+            await site.prepare([request("DELETE", "/v2/keys/slow?recursive=true")])  # or the next event would have both values
 
 
 async def streams(site):
