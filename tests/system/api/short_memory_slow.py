@@ -123,8 +123,9 @@ async def upload_slowly(site, connection, is_over):
 
 
 def count_write(site, status):
-    """HTTP 503 tells the client that nothing was done. After any other failure it cannot know, which is worse."""
-    site.count("write" if status in (200, 201, 503) else "uncertain write", status)
+    """HTTP 503 tells the client that nothing was done. After any other failure it cannot know, so that counts twice."""
+    if not site.count("write", status) and status != 503:
+        site.count("uncertain write", status)
 
 
 async def uploads(site):
