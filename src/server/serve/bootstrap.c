@@ -363,14 +363,15 @@ static bool names_a_member(const struct bootstrap *b, const struct remote_member
     return false;
 }
 
-/* Whether the cluster FOREIGN lists this member, or another one of OWN. */
+/* Whether the cluster FOREIGN lists this member, or another one of OWN. The peer URL in the
+ * settings may be an unused default, so it counts only if no running member has confirmed OWN. */
 static bool claims_a_member(const struct bootstrap *b, const struct remote_members *foreign,
                             const struct remote_members *own)
 {
     for (const struct command_member *m = own->m; m < own->m + own->n; m++)
         if (has_address(foreign, m->peer_urls, m->n_peer_urls))
             return true;
-    return has_address(foreign, b->self.peer_urls, b->self.n_peer_urls);
+    return b->remote.n == 0 && has_address(foreign, b->self.peer_urls, b->self.n_peer_urls);
 }
 
 /* The list is only out of date if it still names a member of this cluster, and the two clusters

@@ -51,6 +51,21 @@ def test_a_reused_host_does_not_keep_the_cluster_down():
         first.wait_healthy().ctl("get", "--quorum", "/k")
 
 
+def test_a_reused_host_may_advertise_the_same_unused_url():
+    """Both have kept the default, as a member does that got its address from `member update`."""
+    with Cluster(3, member=Host) as c:
+        first, second, reused = c.all
+        add(first.start(), second)
+        second.join(first).wait_healthy()
+        second.put("/k")
+        for m in first, reused:
+            m.flags += ["--initial-advertise-peer-urls", "http://localhost:2380", "--listen-peer-urls", m.peer]
+        reused.start()
+        first.kill()
+        first.join(second, reused).logs("bootstrap.stale_list")
+        first.wait_healthy().ctl("get", "--quorum", "/k")
+
+
 def test_old_data_is_refused_where_a_new_cluster_has_the_same_hosts():
     """The list names a member of the old cluster, which is down, and the new cluster does not list this host yet."""
     with Cluster(3, member=Host) as c:
