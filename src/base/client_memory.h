@@ -67,8 +67,9 @@ bool memory_hold(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
 /* The same for a buffer that grows item by item. It also asks memory_has_room after each MiB. */
 bool memory_hold_growing(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
 /* The same for a piece of a response that has begun. A refusal would break the response off, so the
- * piece may exceed its pool while the process is below two thirds of its limit. */
-bool memory_hold_piece(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
+ * piece may exceed its pool while the process is below two thirds of its limit. Ordinary reads can
+ * take the process beyond that, so the piece of a backup may do so while there is any room. */
+bool memory_hold_piece(struct memory_hold *hold, size_t bytes, bool is_backup) CP_MUST_CHECK;
 /* HOLD keeps BYTES that exist already, whether they fit or not. */
 void memory_hold_anyway(struct memory_hold *hold, size_t bytes);
 static inline void memory_release(struct memory_hold *hold)

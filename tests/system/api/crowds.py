@@ -29,10 +29,10 @@ def member(limit_mib=LIMIT_MIB, flags=()):
 
 
 @contextlib.contextmanager
-def crowd(m, requests, body="", header="", segment_bytes=None):
+def crowd(m, requests, body="", header="", segment_bytes=None, receive_bytes=4096):
     """Clients that read only their status, which is counted. 0 stands for a connection that was cut."""
     with contextlib.ExitStack() as stack:
-        clients = [stack.enter_context(m.connect(receive_bytes=4096, segment_bytes=segment_bytes)) for _ in requests]
+        clients = [stack.enter_context(m.connect(receive_bytes=receive_bytes, segment_bytes=segment_bytes)) for _ in requests]
         for request, c in zip(requests, clients):
             with contextlib.suppress(ConnectionError):
                 c.sendall(("%s HTTP/1.1\r\nHost: a\r\n%sContent-Length: %d\r\n\r\n%s" % (request, header, len(body), body)).encode())
@@ -104,6 +104,21 @@ def test_a_backup_that_ends_early_is_logged():
         assert m.ask("DELETE", "/v2/keys/d?recursive=true").status == 200
         with crowd(m, ["GET /v2/backup"] * 60, segment_bytes=536):
             m.logs("a listing or backup found no memory for a large value")
+
+
+def test_a_backup_goes_on_beside_a_crowd_of_ordinary_reads():
+    """Such reads may exceed their pool. Here they take the member above the size at which a listing ends early."""
+    needs_files(700)
+    with member(64) as m, contextlib.ExitStack() as stack:
+        m.put("/large", "x" * 300000)
+        m.put("/ordinary", "x" * 80000)
+        for _ in range(70):
+            assert stack.enter_context(crowd(m, ["GET /v2/keys/ordinary"] * 10, segment_bytes=536, receive_bytes=2048)) == {200: 10}
+            if m.resident_kib() > 45 * 1024:
+                break
+        else:
+            raise Skipped("this kernel buffers whole responses")
+        assert m.try_ask("GET", "/v2/backup").status == 200 and "http.reader_cut" not in m.log()
 
 
 def test_pollers_of_one_event_leave_room_for_a_large_read():
