@@ -18,7 +18,7 @@ PAGES = "operate.md", "repair.md", "security.md", "secure-later.md"
 HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2], "the new host": [5], "each other member": [2, 3],
          "each machine": [], "your computer": [None]}
 TRUE = {"with three or more members", "if the host still exists", "if the address of `m1` is new", "if its address is new",
-        "if it had another name or address", "for each member"}
+        "unless it returns to its old cluster under its old name and address", "for each member"}
 THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
 
 

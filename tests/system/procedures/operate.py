@@ -27,7 +27,8 @@ def run_another_server(host):
 def reuse(site, host, for_a_new_cluster=False):
     with Steps(site, "reuse-host") as steps:
         steps.cast(hosts={"the used host": [host]},
-                   conditions={"if it had another name or address": True, "if you are setting up a new cluster": for_a_new_cluster})
+                   conditions={"unless it returns to its old cluster under its old name and address": True,
+                               "if you are setting up a new cluster": for_a_new_cluster})
         steps.type()
 
 

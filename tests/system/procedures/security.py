@@ -8,7 +8,7 @@ import re
 
 from system.procedures.site import MACHINE
 from system.procedures.steps import Steps, procedure
-from system.week.systemd_machines import attempt, eventually, on, sh, ssh
+from system.week.systemd_machines import attempt, eventually, on, sh, ssh, write
 
 
 def has_tls(url):
@@ -109,6 +109,15 @@ def peer_tls(site, steps):
     copy_settings(site, site.members[0], "COPSE_PEER_")
 
 
+def write_backup_settings(site, host):
+    """As on a server that has had no TLS so far."""
+    settings = "COPSE_ENDPOINTS=http://127.0.0.1:2379\nDIRECTORY=/var/backups/copse\n"
+    if site.accounts:
+        sh('scp "$COPSE_PASSWORD_FILE" %s:/etc/copse/backup.password' % host)
+        settings += "COPSE_USERNAME=root\nCOPSE_PASSWORD_FILE=/etc/copse/backup.password\n"
+    write(host, "/etc/copse/backup.conf", settings)
+
+
 @procedure("client-tls", when=lambda site: not has_tls(site.members[0].client_url))
 def client_tls(site, steps):
     plain_urls = [m.client_url for m in site.members]
@@ -118,8 +127,12 @@ def client_tls(site, steps):
     site.members = [dataclasses.replace(m, client_url=with_tls(m.client_url)) for m in site.members]
     one_at_a_time(site, steps, 4, 5)
     site.check_clients()
+    timer_host = site.members[0].host
+    write_backup_settings(site, timer_host)
+    steps.cast(hosts={"each host with a timer": [timer_host]})
     steps.type(6)
     one_at_a_time(site, steps, 7, 8)
+    on(timer_host, "systemctl start copse-backup && rm -r /var/backups/copse /etc/copse/backup.*")
     steps.type(9)
     for url in plain_urls:
         assert attempt("curl -fsS %s/version" % url).returncode != 0, url + " is still served"

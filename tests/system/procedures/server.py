@@ -1,4 +1,4 @@
-"""The procedures of doc/server.md, in the order of the page. They run on a spare host, so they leave the cluster alone."""
+"""The procedures of doc/server.md, in the order of the page. Those for one server run on a spare host, so they leave the cluster alone."""
 import os
 import unittest.mock
 
@@ -66,3 +66,13 @@ def life_of_a_server(site, steps):
     type_for(site, server, "backup-timer", {"user add backup --backup": "user passwd backup"})
     check_the_backup_is_served(server)
     lose_host(site, server)
+
+
+@procedure("backup-timer-cluster", when=lambda site: site.kind == "init")
+def backup_timer_of_a_cluster(site, steps):
+    member = site.random.choice(site.members)
+    steps.cast(m1=member)
+    assert len(steps.type()[member.host].split()) >= 2
+    on(member.host, "copse verify $(ls %s/*.jsonl | head -n 1)" % BACKUPS)
+    on(member.host, "systemctl disable --now copse-backup.timer && rm -r %s /etc/copse/backup.*" % BACKUPS)
+    sh("copse user remove backup && copse role remove backup")
