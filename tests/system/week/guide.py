@@ -19,14 +19,16 @@ HOSTS = {"m1": "10.0.0.1", "m2": "10.0.0.2", "m3": "10.0.0.3",
          "test1": "10.0.0.10", "web1": "10.0.0.11", "web2": "10.0.0.12", "web3": "10.0.0.13"}
 NEED_SYSTEMD = "Install copse", "Get alerts and backups"
 NGINX = "user root; pid /var/lib/nginx/pid; events {}\nhttp { access_log off; include conf.d/*.conf; }\n"
-APP_UNIT = "[Service]\nEnvironmentFile=/etc/app.env\nExecStart=%s -I %s\n[Install]\nWantedBy=multi-user.target\n" % (
-    sys.executable, pathlib.Path(__file__).resolve().with_name("application.py"))
 GIT = {"GIT_CONFIG_GLOBAL": "/dev/null", "GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_EMAIL": "ada@example.com",
        "GIT_COMMITTER_NAME": "Ada", "GIT_COMMITTER_EMAIL": "ada@example.com"}
 
 
 def read_guide():
     return pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "deliver-from-git.md").read_text(encoding="utf-8")
+
+
+def unit_of_application():
+    return re.search(r"<!-- file ../app.service -->\n```ini\n(.*?)```", read_guide(), re.S)[1]
 
 
 def application_answers(host):
@@ -91,7 +93,7 @@ def main():
         page.write_patient_copse(lan.top / "bin/copse")
         lan.write("etc/nginx/nginx.conf", NGINX)
         (lan.top / "etc/nginx/conf.d").mkdir()
-        lan.write("units/app", "#!/bin/sh -e\n" + script_of(APP_UNIT)).chmod(0o755)
+        lan.write("units/app", "#!/bin/sh -e\n" + script_of(unit_of_application())).chmod(0o755)
         try:
             lan.connect()
             for host, address in HOSTS.items():

@@ -2,7 +2,7 @@
 import os
 import re
 
-from system.week.guide import APP_UNIT, GIT, read_guide, type_guide
+from system.week.guide import GIT, read_guide, type_guide
 from system.week.systemd_machines import (MEMBERS, all_members_are_up, attempt, eventually, mark_this_boot, on, reboot, run_steps, sh,
                                           sign_in, ssh, wait_for_the_next_boot, write)
 
@@ -35,8 +35,6 @@ def alert_fires(name):
 
 
 def the_guide_works_as_typed():
-    for host in "test1", "web1", "web2":
-        write(host, "/etc/systemd/system/app.service", APP_UNIT)
     type_guide(read_guide(), HOME, os.environ)
     os.environ.update(sign_in(HOME + "/prod/admin/env"), **GIT)
     os.chdir(HOME + "/repo")
