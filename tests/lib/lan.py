@@ -52,7 +52,10 @@ stop)
     [ -e "$state.pid" ] || exit 0
     kill "$(cat "$state.pid")"
     while [ -e "$state.pid" ]; do sleep 0.02; done
-    exit "$(cat "$state.status")" ;;
+    status=$(cat "$state.status")
+    # systemd counts death by SIGTERM as a clean stop. copse must handle that signal.
+    case $status:$unit in 143:copse*) ;; 143:*) status=0 ;; esac
+    exit "$status" ;;
 restart) systemctl stop "$unit"; systemctl start "$unit" ;;
 reload | reload-or-restart)
     [ -e "$state.pid" ] || exec systemctl start "$unit"
