@@ -146,7 +146,6 @@ void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint
 bool api_listing_more(struct api_listing *l, struct buf *b, size_t max);
 /* Whether it keeps a version of the tree. The results of a transaction do not. */
 bool api_listing_is_pinned(const struct api_listing *l);
-bool api_listing_is_backup(const struct api_listing *l);
 /* Its part of the memory that it holds together with other listings. */
 size_t api_listing_held_bytes(const struct api_listing *l);
 void api_listing_free(struct api_listing *l);

@@ -9,10 +9,6 @@
 /* Room for a value of 64 KiB with its key. */
 #define ORDINARY_READ_BYTES (80 * 1024)
 
-/* A backup leaves room for so many pieces like its own, because other workers build theirs before
- * they ask. */
-#define PIECES_IN_THE_MAKING 4
-
 #define SKIP_MS    20  /* a claim that cannot be granted lets smaller ones pass for so long */
 #define BLOCKED_MS 100 /* but one that only waits for its pool first holds them up for so long */
 
@@ -66,6 +62,10 @@ static bool take(struct memory_hold *hold, size_t bytes, size_t limit_bytes)
     } while (!atomic_compare_exchange_weak(held_bytes, &before, before - hold->bytes + counted));
     hold->asked_bytes = bytes;
     hold->bytes = counted;
+    if (hold->is_exempt_piece) {
+        hold->is_exempt_piece = false;
+        atomic_store(&hold->budget->clients.has_exempt_piece, false);
+    }
     return true;
 }
 
@@ -105,14 +105,16 @@ bool memory_hold_growing(struct memory_hold *hold, size_t bytes)
     return false;
 }
 
-bool memory_hold_piece(struct memory_hold *hold, size_t bytes, bool is_backup)
+bool memory_hold_piece(struct memory_hold *hold, size_t bytes)
 {
     if (memory_hold(hold, bytes))
         return true;
-    if (memory_resident() > hold->budget->limit_bytes / 3 * 2 &&
-        !(is_backup && memory_has_room(hold->budget, PIECES_IN_THE_MAKING * bytes)))
+    bool needs_exemption = memory_resident() > hold->budget->limit_bytes / 3 * 2;
+    if (needs_exemption && (!memory_has_room(hold->budget, bytes) ||
+                            atomic_exchange(&hold->budget->clients.has_exempt_piece, true)))
         return false;
     memory_hold_anyway(hold, bytes);
+    hold->is_exempt_piece = needs_exemption;
     return true;
 }
 
@@ -147,7 +149,8 @@ size_t memory_hold_room(const struct memory_budget *budget)
 
 /* A pool takes at most half of the memory that is really free, but always has room for this claim
  * and a few small ones. Slow clients can keep the pool of reads full for minutes, so an ordinary
- * response may exceed it. A crowd of those leaves the last free memory to writes and backups. */
+ * response may exceed it. The larger it is, the more memory it must leave free, so that a crowd of
+ * such responses does not keep out smaller ones. */
 static size_t limit_for(const struct memory_claim *claim)
 {
     const struct memory_budget *budget = claim->hold.budget;
@@ -155,7 +158,7 @@ static size_t limit_for(const struct memory_claim *claim)
     size_t least_bytes = as_counted(budget, claim->need.pool, claim->need.bytes) + size_bytes / 4;
     size_t free_bytes = atomic_load(&budget->free_bytes);
     if (claim->need.pool == POOL_READS && claim->need.bytes <= ORDINARY_READ_BYTES &&
-        free_bytes > size_bytes / 4)
+        free_bytes > size_bytes / 4 * claim->need.bytes / ORDINARY_READ_BYTES)
         return budget->limit_bytes;
     if (claim->hold.bytes > 0)
         return size_bytes;

@@ -35,6 +35,7 @@ enum memory_pool { POOL_READS, POOL_WRITES, POOL_BODIES, POOLS };
 /* The part of struct memory_budget that belongs to this module. */
 struct client_memory {
     atomic_uint n_waiting;
+    atomic_bool has_exempt_piece; /* see memory_hold_piece */
     pthread_mutex_t lock;
     struct client_pool {
         atomic_size_t held_bytes;
@@ -60,6 +61,7 @@ struct memory_hold {
     size_t asked_bytes;
     size_t bytes; /* as they count in the pool, where a very large hold counts only in part */
     enum memory_pool pool;
+    bool is_exempt_piece;
 };
 
 /* From now on HOLD keeps BYTES. Returns false, and keeps nothing, if they do not fit. */
@@ -68,8 +70,8 @@ bool memory_hold(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
 bool memory_hold_growing(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
 /* The same for a piece of a response that has begun. A refusal would break the response off, so the
  * piece may exceed its pool while the process is below two thirds of its limit. Ordinary reads can
- * take the process beyond that, so the piece of a backup may do so while there is any room. */
-bool memory_hold_piece(struct memory_hold *hold, size_t bytes, bool is_backup) CP_MUST_CHECK;
+ * take the process beyond that, so one piece at a time is exempt, if there is room. */
+bool memory_hold_piece(struct memory_hold *hold, size_t bytes) CP_MUST_CHECK;
 /* HOLD keeps BYTES that exist already, whether they fit or not. */
 void memory_hold_anyway(struct memory_hold *hold, size_t bytes);
 static inline void memory_release(struct memory_hold *hold)

@@ -82,11 +82,6 @@ bool api_listing_is_pinned(const struct api_listing *l)
     return l->store != NULL;
 }
 
-bool api_listing_is_backup(const struct api_listing *l)
-{
-    return l->dump != NULL;
-}
-
 size_t api_listing_held_bytes(const struct api_listing *l)
 {
     return l->past != NULL ? shared_past_bytes_of_each(l->past) : 0;

@@ -247,8 +247,7 @@ enum httpd_next reply_next_piece(struct request *k, struct httpd_bytes *piece)
     bool more = api_listing_more(k->listing, &text, PIECE_BYTES);
 
     k->piece.budget = k->worker->server->api->memory;
-    /* A node may be large. */
-    if (!memory_hold_piece(&k->piece, text.len, api_listing_is_backup(k->listing))) {
+    if (!memory_hold_piece(&k->piece, text.len)) { /* a node may be large */
         log_seldom(LOG_WARN, "http.reader_cut",
                    LOG_S("reason", "a listing or backup found no memory for a large value"),
                    LOG_U("needs_bytes", text.len),

@@ -104,10 +104,11 @@ def test_a_backup_that_ends_early_is_logged():
         assert m.ask("DELETE", "/v2/keys/d?recursive=true").status == 200
         with crowd(m, ["GET /v2/backup"] * 60, segment_bytes=536):
             m.logs("a listing or backup found no memory for a large value")
+            assert m.resident_kib("VmHWM") < 52 * 1024, "above two thirds, more than one backup has gone on"
 
 
 def test_a_backup_goes_on_beside_a_crowd_of_ordinary_reads():
-    """Such reads may exceed their pool. Here they take the member above the size at which a listing ends early."""
+    """Such reads may exceed their pool. Here they take the member above the size at which a crowd of backups is cut."""
     needs_files(700)
     with member(64) as m, contextlib.ExitStack() as stack:
         m.put("/large", "x" * 300000)
@@ -118,7 +119,7 @@ def test_a_backup_goes_on_beside_a_crowd_of_ordinary_reads():
                 break
         else:
             raise Skipped("this kernel buffers whole responses")
-        assert m.try_ask("GET", "/v2/backup").status == 200 and "http.reader_cut" not in m.log()
+        assert [m.try_ask("GET", "/v2/backup").status for _ in range(2)] == [200, 200] and "http.reader_cut" not in m.log()
 
 
 def test_pollers_of_one_event_leave_room_for_a_large_read():

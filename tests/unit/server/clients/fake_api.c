@@ -233,12 +233,6 @@ size_t api_listing_held_bytes(const struct api_listing *l)
     return 0;
 }
 
-bool api_listing_is_backup(const struct api_listing *l)
-{
-    (void)l;
-    return false;
-}
-
 bool api_listing_is_pinned(const struct api_listing *l)
 {
     (void)l;
