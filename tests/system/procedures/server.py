@@ -23,6 +23,13 @@ def run_logged_in(server, command):
     return done.stdout
 
 
+def repeat_first_step(site, server, name):
+    """A reader who creates an account twice must not lose its password."""
+    command = Steps(site, name).steps[0].blocks[0].command
+    assert type_on(server.host, command).returncode != 0
+    assert on(server.host, "find /root /etc/copse -name '*.password' -empty") == ""
+
+
 def lose_host(site, server):
     on(server.host, "systemctl disable --now copse-backup.timer && rm -r %s %s root.password restore.jsonl" % (BACKUPS, VARIABLES))
     reinstall(site, server)
@@ -48,11 +55,13 @@ def life_of_a_server(site, steps):
     steps.type()
     for name in "open-server", "set-password":
         type_for(site, server, name)
+    repeat_first_step(site, server, "set-password")
     sh("mkdir -p kept")
     with unittest.mock.patch.dict(os.environ):  # your computer stays logged in to the cluster
         type_for(site, server, "log-in-from-elsewhere", {"root.password .": "root.password kept/", "$PWD": "$PWD/kept"})
     hour, day = sorted(type_for(site, server, "backup-timer")[host].split()[-2:])
     assert hour[:2].isdigit() and day[:3].isalpha(), (hour, day)
+    repeat_first_step(site, server, "backup-timer")
     sh("scp -p %s:%s/%s kept/" % (host, BACKUPS, day))
     on(host, "cp %s/%s %s/kept.jsonl" % (BACKUPS, day, BACKUPS))  # the timer replaces the day's file at the next full hour
 
