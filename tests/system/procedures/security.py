@@ -60,6 +60,7 @@ def enable_authentication(site, steps):
 @procedure("change-password", when=lambda site: site.accounts)
 def change_password(site, steps):
     old = on(MACHINE, "cat /etc/copse/password").strip()
+    steps.cast(texts={"/app/port": "/services/web1"})
     with clients_keep_running(site):
         steps.type()
     assert "Insufficient credentials" in attempt("COPSE_PASSWORD_FILE= copse -u web1:%s get /web" % old).stdout
