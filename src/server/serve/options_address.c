@@ -134,8 +134,8 @@ static bool has_member_at_loopback(const struct options *o)
          rest.len > 0;) {
         struct span url = span_cut(&rest, ',');
 
-        if (o->join[0] == '\0')
-            (void)span_cut(&url, '=');
+        if (o->join[0] == '\0' && span_eq(peer_url_trim(span_cut(&url, '=')), span_of(o->name)))
+            continue;
         url = peer_url_trim(url);
 
         struct span host = peer_url_split(url).host;

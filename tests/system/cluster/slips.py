@@ -118,6 +118,16 @@ def test_members_on_one_host_start_in_any_order():
         has_all(c)
 
 
+def test_a_server_keeps_loopback_although_its_own_old_entry_names_it():
+    with Cluster(1, member=Host) as c:
+        m = c.all[0]
+        old_list = c.initial()
+        m.start().stop()
+        m.move_to("127.0.0.2")
+        m.launch(None, "--initial-cluster", old_list).logs("urls=http://127.0.0.2")
+        assert is_listening("127.0.0.1", m.port)
+
+
 def test_a_host_may_be_spelled_in_any_way():
     with Cluster(2, member=Host) as c:
         first, new = c.all
