@@ -8,6 +8,8 @@
 
 /* Room for a value of 64 KiB with its key. */
 #define ORDINARY_READ_BYTES (80 * 1024)
+/* Less than a connection costs, so the limit on connections bounds all such responses together. */
+#define SHORT_READ_BYTES (20 * 1024)
 
 #define SKIP_MS    20  /* a claim that cannot be granted lets smaller ones pass for so long */
 #define BLOCKED_MS 100 /* but one that only waits for its pool first holds them up for so long */
@@ -149,20 +151,21 @@ size_t memory_hold_room(const struct memory_budget *budget)
 
 /* A pool takes at most half of the memory that is really free, but always has room for this claim
  * and a few small ones. Slow clients can keep the pool of reads full for minutes, so an ordinary
- * response may exceed it. The larger it is, the more memory it must leave free, so that a crowd of
- * such responses does not keep out smaller ones. */
+ * response may exceed it, up to two thirds of the free memory. Later writes need the rest, for the
+ * log and the event history. A short response passes even a crowd of ordinary ones. */
 static size_t limit_for(const struct memory_claim *claim)
 {
     const struct memory_budget *budget = claim->hold.budget;
     size_t size_bytes = pool_bytes(budget, claim->need.pool, claim->hold.bytes > 0);
     size_t least_bytes = as_counted(budget, claim->need.pool, claim->need.bytes) + size_bytes / 4;
     size_t free_bytes = atomic_load(&budget->free_bytes);
-    if (claim->need.pool == POOL_READS && claim->need.bytes <= ORDINARY_READ_BYTES &&
-        free_bytes > size_bytes / 4 * claim->need.bytes / ORDINARY_READ_BYTES)
-        return budget->limit_bytes;
-    if (claim->hold.bytes > 0)
+    if (claim->hold.bytes == 0)
+        size_bytes = num_min(num_max(free_bytes / 2, least_bytes), size_bytes);
+    if (claim->need.pool != POOL_READS || claim->need.bytes > ORDINARY_READ_BYTES)
         return size_bytes;
-    return num_min(num_max(free_bytes / 2, least_bytes), size_bytes);
+    if (claim->need.bytes <= SHORT_READ_BYTES && free_bytes > 0)
+        return budget->limit_bytes;
+    return num_max(size_bytes, free_bytes / 3 * 2);
 }
 
 /* Whether the claim's need fits into its pool, if the claims there hold HELD_BYTES. */

@@ -108,18 +108,30 @@ def test_a_backup_that_ends_early_is_logged():
 
 
 def test_a_backup_goes_on_beside_a_crowd_of_ordinary_reads():
-    """Such reads may exceed their pool. Here they take the member above the size at which a crowd of backups is cut."""
-    needs_files(700)
+    """Such reads may exceed their pool. New keys then take the member above the size at which a crowd of backups is cut."""
     with member(64) as m, contextlib.ExitStack() as stack:
-        m.put("/large", "x" * 300000)
         m.put("/ordinary", "x" * 80000)
-        for _ in range(70):
-            assert stack.enter_context(crowd(m, ["GET /v2/keys/ordinary"] * 10, segment_bytes=536, receive_bytes=2048)) == {200: 10}
+        assert stack.enter_context(crowd(m, ["GET /v2/keys/ordinary"] * 160, segment_bytes=536, receive_bytes=2048)) == {200: 160}
+        for n in range(250):
+            m.put("/more/%d" % n, "x" * 50000)
             if m.resident_kib() > 45 * 1024:
                 break
         else:
             raise Skipped("this kernel buffers whole responses")
+        m.put("/large", "x" * 600000)  # last, so that its event is still in the backup
         assert [m.try_ask("GET", "/v2/backup").status for _ in range(2)] == [200, 200] and "http.reader_cut" not in m.log()
+
+
+def test_a_crowd_of_ordinary_reads_leaves_memory_for_writes():
+    """The log and the event history grow after the readers have been admitted. A quarter of the limit is not enough for that."""
+    needs_files(900)
+    with member(128) as m:
+        m.put("/ordinary", "x" * 80000)
+        m.put("/short", "x" * 10000)
+        with crowd(m, ["GET /v2/keys/ordinary"] * 900, segment_bytes=536, receive_bytes=2048) as statuses:
+            assert set(statuses) <= {0, 200, 503}, statuses
+            assert m.resident_kib("VmHWM") < 128 * 1024 * 2 // 3, m.resident_kib("VmHWM")
+            assert len(m.get("/short")) == 10000
 
 
 def test_pollers_of_one_event_leave_room_for_a_large_read():

@@ -78,7 +78,7 @@ TEST(an_ordinary_read_exceeds_a_full_pool_while_memory_is_free)
     ck_assert(ask(0, POOL_READS, 8 * MIB) && ask(1, POOL_READS, 8 * MIB));
     ck_assert(!ask(2, POOL_READS, MIB));
     ck_assert(ask(3, POOL_READS, 65536 + 1000));
-    budget.free_bytes = 2 * MIB;
+    budget.free_bytes = 24 * MIB;
     ck_assert(!ask(4, POOL_READS, 65536) && ask(5, POOL_READS, 10000));
     budget.free_bytes = 0;
     ck_assert(!ask(6, POOL_READS, 10000));
