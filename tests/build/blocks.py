@@ -115,5 +115,13 @@ def test_each_kind_of_hidden_line_is_judged():
         assert not hidden_writes("<!-- $ %s -->\n" % command), command
 
 
+def test_a_repeated_example_keeps_the_password_that_it_saved():
+    """The shell empties the file before `user add` finds that the user exists, unless `set -C` stops it."""
+    commands = [line for page in PAGES for line in page.read_text(encoding="utf-8").replace("\\\n", "").splitlines()
+                if re.search(r"copse user add .*--generate >", line)]
+    unguarded = [command for command in commands if "set -C; " not in command]
+    assert commands and not unguarded, unguarded
+
+
 if __name__ == "__main__":
     sys.exit(run())
