@@ -71,9 +71,17 @@ def state(m):
     return response.headers["X-Etcd-Index"], trials, [m.ask("GET", "/v2/history/%s?keys&limit=1" % key).status for key in ("app", "more")]
 
 
+def renew_trials(m):
+    """On a busy machine, all requests together take longer than a trial lasts."""
+    for trial in m.read("/v2/trials")["trials"]:
+        response = m.ask("PUT", "/v2/trials/%d" % trial["id"])
+        assert response.status == 200, response
+
+
 def statuses(m, requests, send):
     found = set()
     for request in requests:
+        renew_trials(m)
         before = state(m)
         response = send(*request)
         assert response.status < 300 or response.status in (429, 503, 507) and state(m) == before, (request[:2], response)
