@@ -161,6 +161,11 @@ class Client:
         """The id of the leader, or None."""
         return (self.read("/v2/members/leader") or {}).get("id")
 
+    def loses_leader(self):
+        """Waits until the member has no leader and says that it is sick. It can say so while it still leads."""
+        wait_for(lambda: self.leader() is None and self.ask("GET", "/v2/members").headers.get("X-Copse-Quorum") == "false",
+                 "the loss of the leader")
+
     def leads(self):
         """False, too, if it is frozen."""
         return (self.read("/v2/stats/self", timeout=1) or {}).get("state") == "StateLeader"

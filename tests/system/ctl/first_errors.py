@@ -30,7 +30,7 @@ def test_no_leader():
         c.start()
         left = c.all[0]
         c.all[1].kill()
-        wait_for(lambda: left.ask("GET", "/v2/members").headers.get("X-Copse-Quorum") == "false", "the loss of the leader")
+        left.loses_leader()
         for options, advice in ([], "\nThe member has no leader"), (["--no-sync"], "It may have no leader"):
             words = ["--endpoints", left.url, "--timeout", "1s", *options, "set", "/k", "v"]
             # After a stall of this machine, the client may not have heard of the member's condition.
@@ -95,7 +95,7 @@ def test_a_member_without_a_leader_cannot_know_whether_an_index_exists():
         survivor.ctl("history", "--keep", "1d", "/")
         for m in others:
             m.kill()
-        wait_for(lambda: survivor.ask("GET", "/v2/members").headers.get("X-Copse-Quorum") == "false", "it does not notice")
+        survivor.loses_leader()
         for sync in [], ["--no-sync"]:
             error = survivor.ctl(*sync, "--timeout", "2s", "--total-timeout", "3s", "get", "--at", "999", "/k", status=None).stderr
             assert error and "does not exist yet" not in error, error

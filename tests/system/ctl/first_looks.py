@@ -19,7 +19,7 @@ import tempfile
 import typing
 
 from lib.cluster import Cluster
-from lib.harness import PATIENCE_S, wait_for
+from lib.harness import PATIENCE_S
 from lib.member import PATIENT, Member, environment
 from lib.own_network import NameServer, run_in_own_network
 
@@ -266,7 +266,7 @@ def test_no_majority():
         left = c.all[0]
         for m in c.all[1:]:
             m.kill()
-        wait_for(lambda: left.ask("GET", "/v2/members").headers.get("X-Copse-Quorum") == "false", "the loss of the leader")
+        left.loses_leader()
         check_all([
             Row("set /a 2", 4, "\nThe member has no leader"),
             Row("get --quorum /a", 4, "the cluster is unavailable: ...\nThe member has no leader", "misconfigured"),
