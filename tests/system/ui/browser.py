@@ -119,7 +119,8 @@ class Page:
         self.faults = []
         self.addresses = []
         self.dialogs = []
-        self.target = browser.command("Target.createTarget", url="about:blank")["targetId"]
+        # In one window, a second tab would hide the first, and a hidden page does not draw.
+        self.target = browser.command("Target.createTarget", url="about:blank", newWindow=True)["targetId"]
         self.session = browser.command("Target.attachToTarget", targetId=self.target, flatten=True)["sessionId"]
         browser.pages[self.session] = self
         for domain in ("Page", "Runtime", "Log", "Network"):
