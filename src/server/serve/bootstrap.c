@@ -213,16 +213,19 @@ static int ask_to_join(struct bootstrap *b, uint64_t log_of, struct err *e)
     return place < 0 ? place : 0;
 }
 
-/* For the state existing: waits a while for an answer, and takes the first as final. */
-static int be_let_in(struct bootstrap *b, uint64_t log_of, struct err *e)
+/* For the state existing: waits a while for an answer, and takes the first as final. A single
+ * server has that state so that it does not start empty after it has lost its data. */
+static int be_let_in(struct bootstrap *b, const struct options *o, uint64_t log_of, struct err *e)
 {
     uint64_t end_ns = clock_mono_ns(&clock_system) + JOIN_PATIENCE_MS * (uint64_t)NS_PER_MS;
     if (b->n_others == 0)
         return err_set(e, ERR_USAGE,
-                       "--initial-cluster-state=existing: --initial-cluster names no other "
-                       "member to ask; on one of them: copse member add NAME URL, and start "
-                       "with what that prints; if you move from etcd, run copse restore "
-                       "--as-member first; " TO_BEGIN_AGAIN);
+                       "--initial-cluster-state=existing, but %s has no data. If it is lost, "
+                       "restore a backup with copse restore (from etcd: with --as-member). "
+                       "--initial-cluster names no other member to ask, so to join a cluster, "
+                       "start with what copse member add prints. To begin with an empty store, "
+                       "set initial-cluster-state to new",
+                       o->data_dir);
     for (bool said = false;; said = true) {
         int rv = ask_to_join(b, log_of, e);
         if (rv != ERR_NET)
@@ -315,7 +318,7 @@ static int found_or_join(struct bootstrap *b, const struct options *o,
         options_log_join(o);
         rv = wait_until_added(b, o, systemd, log_of, e);
     } else {
-        rv = is_new(o) ? found(b, e) : be_let_in(b, log_of, e);
+        rv = is_new(o) ? found(b, e) : be_let_in(b, o, log_of, e);
     }
     if (rv != 0) {
         blame_list(o, e);

@@ -4,11 +4,12 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
-from lib.member import Member, Proxy, environment, free_url
+from lib.member import Member, Proxy, copse, environment, free_url
 from lib.mock import Mock
 from lib.ports import refusing_port
 
@@ -98,6 +99,21 @@ def test_members_that_were_all_wiped_are_told_how_to_begin_again():
         wiped.launch("wiped=%s,gone=http://127.0.0.1:%d" % (wiped.peer, refusing_port())).logs("bootstrap.waiting")
         wiped.kill()
         assert re.search("bootstrap.waiting .* do=.*set initial-cluster-state to new", wiped.log()), wiped.log()
+
+
+def test_a_single_server_that_has_lost_its_data_is_told_to_restore():
+    with Member() as m:
+        backup = os.path.join(m.dir, "backup.jsonl")
+        m.put("/k", "kept")
+        m.ctl("backup", backup)
+        assert m.stop() == 0
+        shutil.rmtree(m.data)
+        assert m.launch(None, COPSE_INITIAL_CLUSTER_STATE="existing").ended() == 2
+        error = m.log().splitlines()[-1]
+        assert re.search(re.escape(m.data) + " has no data.*restore a backup.*member add.*state to new", error), error
+        assert error.endswith("comes from COPSE_INITIAL_CLUSTER_STATE)"), error
+        assert copse("restore", backup, "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer)[0] == 0
+        assert m.launch(None, COPSE_INITIAL_CLUSTER_STATE="existing").wait_healthy().get("/k") == "kept"
 
 
 def test_a_variable_from_an_earlier_repair_is_named():
