@@ -55,12 +55,17 @@ static bool read_clocks(struct line *l, struct dump_clocks *k)
            line_named_u64(l, ",\"term\":", &k->last_term);
 }
 
+bool dump_read_origin(struct line *l, uint64_t *cluster_id, uint64_t *index)
+{
+    return line_text(l, ",\"cluster\":") && line_hex(l, 16, cluster_id) &&
+           line_named_u64(l, ",\"index\":", index);
+}
+
 bool dump_read_head(struct line *l, uint64_t format, struct dump_head *head)
 {
     uint64_t level;
 
-    if (!line_text(l, ",\"cluster\":") || !line_hex(l, 16, &head->cluster_id) ||
-        !line_named_u64(l, ",\"index\":", &head->index) ||
+    if (!dump_read_origin(l, &head->cluster_id, &head->index) ||
         !line_named_u64(l, ",\"raft_index\":", &head->raft_index) ||
         !line_named_u64(l, ",\"raft_term\":", &head->raft_term) ||
         !line_named_u64(l, ",\"config_index\":", &head->config_index) ||

@@ -18,6 +18,8 @@ void dump_write_head(struct buf *b, const struct dump_head *head);
 void dump_write_member(struct buf *b, const struct dump_member *m);
 void dump_write_removed(struct buf *b, uint64_t id);
 
+/* Reads the two fields that follow the number of the format, in every format. */
+bool dump_read_origin(struct line *l, uint64_t *cluster_id, uint64_t *index);
 /* Behind the FORMAT; false with L->want set. Members are not in that line. */
 bool dump_read_head(struct line *l, uint64_t format, struct dump_head *head);
 /* Behind {"member; gives OUT->published its reference, on success only. */

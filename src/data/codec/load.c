@@ -115,11 +115,27 @@ static int misread(const struct load *l, const struct line *line, struct err *e)
                    l->offset + (uint64_t)(line->at - l->start), line->want);
 }
 
+static bool read_format(struct line *line, uint64_t *format)
+{
+    return line_named_u64(line, "{\"copse\":\"snapshot\",\"format\":", format);
+}
+
+bool load_peek_index(struct span start, uint64_t *index)
+{
+    if (start.len == 0)
+        return false;
+
+    struct line line = {.at = start.ptr, .end = start.ptr + start.len};
+    uint64_t format, cluster_id;
+
+    return read_format(&line, &format) && dump_read_origin(&line, &cluster_id, index);
+}
+
 static int read_head(struct load *l, struct line *line, struct err *e)
 {
     uint64_t format;
 
-    if (!line_named_u64(line, "{\"copse\":\"snapshot\",\"format\":", &format))
+    if (!read_format(line, &format))
         return err_set(e, ERR_CORRUPT, "not a snapshot of copse");
     if (format == 0 || format > DUMP_FORMAT)
         return err_set(e, ERR_VERSION,

@@ -158,6 +158,13 @@ def test_backup_and_restore(bench):
                    "rename restored/member.part restored/member")
 
 
+def test_backup_keeps_a_higher_index(bench):
+    with Member() as m:
+        (bench.home / "backup.jsonl").write_bytes(m.ask("GET", "/v2/backup").body.replace(b',"index":', b',"index":9', 1))
+        bench.run(*m.ctl_words("backup", "backup.jsonl"))
+    bench.has_seen("rename backup.jsonl backup.jsonl.kept", "rename backup.jsonl.part backup.jsonl")
+
+
 def test_move_from_etcd(bench):
     etcd = unpack("cluster-3.4", bench.top)
     bench.run(COPSE, "backup", "--data-dir", etcd + "/m1", "--backup-dir", "copy")

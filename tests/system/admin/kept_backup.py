@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+# suites: address
+"""`copse backup FILE` keeps a backup with a higher index, which may be the last copy of lost data."""
+import os
+import pathlib
+import shlex
+import shutil
+import subprocess
+import sys
+
+from lib.harness import PATIENCE_S, run
+from lib.member import Member, copse, environment
+
+UNIT = pathlib.Path(__file__).parents[3] / "contrib/systemd/copse-backup.service.in"
+
+
+def with_index(m, index):
+    """Returns a backup of M whose first line claims another index."""
+    return m.ask("GET", "/v2/backup").body.replace(b',"index":%d,' % m.index(), b',"index":%d,' % index, 1)
+
+
+def back_up_over(m, old):
+    """Returns the warning and the kept bytes, or None if no file is kept."""
+    path, kept = pathlib.Path(m.dir, "b.jsonl"), pathlib.Path(m.dir, "b.jsonl.kept")
+    path.write_bytes(old)
+    done = m.ctl("backup", path.name, cwd=m.dir)
+    assert done.stdout.startswith("b.jsonl: index %d, " % m.index()) and path.stat().st_size == int(done.stdout.split()[-3]), done
+    assert set(path.parent.glob("b.*")) <= {path, kept}
+    return done.stderr, kept.read_bytes() if kept.is_file() else None
+
+
+def test_the_timer_keeps_the_backup_of_a_lost_disk(m):
+    def run_timer():
+        command = UNIT.read_text(encoding="ascii").split("\nExecStart=")[1].replace("\\\n", " ").splitlines()[0]
+        shell, option, script = shlex.split(command.replace("$$", "$").replace("%%", "%"))
+        script = 'date() { [ "$1" = +%H ] && echo 09 || echo Thu; }; ' + script.replace("@bindir@/copse", shlex.join(m.ctl_words()))
+        return subprocess.run([shell, option, script], env=environment(DIRECTORY=str(backups)), capture_output=True, text=True,
+                              timeout=PATIENCE_S, check=True).stderr
+
+    backups = pathlib.Path(m.dir, "backups")
+    for key in "/a", "/b", "/c":
+        m.put(key, "precious")
+    assert not run_timer()
+    assert m.stop() == 0
+    shutil.rmtree(m.data)
+    m.start()
+    assert "kept as %s/09.jsonl.kept" % backups in run_timer()
+    assert not run_timer()
+    assert sorted(os.listdir(backups)) == ["09.jsonl", "09.jsonl.kept", "Thu.jsonl"]
+    assert m.stop() == 0
+    shutil.rmtree(m.data)
+    assert copse("restore", str(backups / "09.jsonl.kept"), "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer)[0] == 0
+    assert m.start().get("/c") == "precious"
+
+
+def test_only_a_still_higher_index_replaces_the_kept_file(m):
+    first, highest = with_index(m, 500), with_index(m, 501)
+    warning, kept = back_up_over(m, first)
+    assert kept == first and "has index 500" in warning and "kept as b.jsonl.kept. Delete b.jsonl.kept once" in warning, warning
+    for index in 499, 500:
+        warning, kept = back_up_over(m, with_index(m, index) + b"other")
+        assert kept == first and "not kept, because b.jsonl.kept has index 500. Delete" in warning, warning
+    warning, kept = back_up_over(m, highest)
+    assert kept == highest and "in place of one with index 500" in warning, warning
+
+
+def test_other_files_are_replaced_in_silence(m):
+    for old in b"", b"text\n", b'{"key":"/a","index":500}\n', with_index(m, m.index()), with_index(m, m.index() - 1):
+        assert back_up_over(m, old) == ("", None), old
+
+
+def test_only_the_first_line_counts(m):
+    cut_off = with_index(m, 500).partition(b"\n")[0]
+    later_format = b'{"copse":"snapshot","format":99,"cluster":"0123456789abcdef","index":501,"new":true}\n'
+    pathlib.Path(m.dir, "b.jsonl.kept").write_bytes(b"no backup")
+    for old in cut_off, later_format:
+        assert back_up_over(m, old)[1] == old
+
+
+def test_a_file_that_cannot_be_kept_is_not_replaced(m):
+    path, old = pathlib.Path(m.dir, "b.jsonl"), with_index(m, 500)
+    path.write_bytes(old)
+    pathlib.Path(m.dir, "b.jsonl.kept").mkdir()
+    done = m.ctl("backup", path.name, cwd=m.dir, status=1)
+    assert "rename b.jsonl to b.jsonl.kept" in done.stderr and not done.stdout and path.read_bytes() == old, done
+
+
+def test_a_kept_file_that_cannot_be_read_stays(m):
+    kept = pathlib.Path(m.dir, "b.jsonl.kept")
+    kept.symlink_to(kept.name)  # which even root cannot read
+    assert "not kept, because b.jsonl.kept cannot be read" in back_up_over(m, with_index(m, 500))[0] and kept.is_symlink()
+
+
+if __name__ == "__main__":
+    sys.exit(run(each=Member))
