@@ -117,6 +117,14 @@ static void add_other_family(struct listen_address *out, unsigned *n, unsigned m
     out[(*n)++] = other;
 }
 
+static bool is_listed(const struct listen_address *list, unsigned n, const struct addrinfo *a)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (list[i].len == a->ai_addrlen && memcmp(&list[i].at, a->ai_addr, a->ai_addrlen) == 0)
+            return true;
+    return false;
+}
+
 int listen_resolve(const struct listen_at *at, struct listen_address *out, unsigned max,
                    struct err *e)
 {
@@ -140,6 +148,8 @@ int listen_resolve(const struct listen_at *at, struct listen_address *out, unsig
                        host, port, rc == EAI_SYSTEM ? strerror(errno) : gai_strerror(rc), at->flag);
     }
     for (const struct addrinfo *a = all; a != NULL && n < max; a = a->ai_next) {
+        if (is_listed(out, n, a)) /* /etc/hosts may have the name on several lines */
+            continue;
         out[n] = (struct listen_address){.len = a->ai_addrlen};
         memcpy(&out[n++].at, a->ai_addr, a->ai_addrlen);
     }

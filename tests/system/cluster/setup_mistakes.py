@@ -25,6 +25,13 @@ ALL_NAMES_ARE_LOCAL = """int getaddrinfo(const char *host, const char *port, con
     __typeof__(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
     return real("127.0.0.1", port, hints, found);
 }"""
+ALL_NAMES_ARE_LISTED_TWICE = """#include <netdb.h>
+int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints, struct addrinfo **found)
+{
+    __typeof__(getaddrinfo) *real = dlsym(RTLD_NEXT, "getaddrinfo");
+    int rc = real("127.0.0.1", port, hints, found);
+    return rc != 0 ? rc : real("127.0.0.1", port, hints, &(*found)->ai_next);
+}"""
 
 
 def replacing(m, function):
@@ -138,6 +145,16 @@ def test_a_name_with_only_a_loopback_address_is_warned_of():
             m.launch(None, "--listen-peer-urls", url, LD_PRELOAD=library).wait_healthy()
             assert m.log().count("listen.only_loopback") == warnings
         assert "flag=listen-peer-urls url=" + url in m.log()
+
+
+def test_a_name_that_is_listed_twice_gets_one_socket():
+    with Member() as m:
+        library = replacing(m, ALL_NAMES_ARE_LISTED_TWICE)
+        assert m.stop() == 0
+        urls = {"client": m.url, "peer": m.peer, "metrics": free_url()}
+        flags = ["--listen-%s-urls=%s" % (use, url.replace("127.0.0.1", "localhost")) for use, url in urls.items()]
+        m.launch(None, *flags, LD_PRELOAD=library).wait_healthy()
+        assert "already in use" not in m.log(), m.log()
 
 
 def test_a_host_without_its_port_names_the_setting_of_nginx():
