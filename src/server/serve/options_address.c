@@ -3,11 +3,18 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "base/proto/member_address.h"
 #include "base/proto/peer_url.h"
 
 #define ADDRESS_FORM "write HOST, or HOST:CLIENT-PORT[:PEER-PORT]"
 #define JOIN_FORM    "write each member as its --address, or as its peer URL"
+
+/* The port of 127.0.0.1 on which this member would also serve clients. */
+struct loopback {
+    unsigned port;
+    bool may_be_anothers; /* a member at 127.0.0.1 may need it, and may start later */
+};
 
 static bool has_certificate(const struct options_tls *t)
 {
@@ -88,27 +95,42 @@ static int take_address(struct options *o, struct member_address *a, struct err 
     return 0;
 }
 
-static int add_peer_url(struct buf *urls, struct span member, bool tls, struct err *e)
+/* Notes whether the member with this peer URL may need the port. `client_port` is 0 unless the list
+ * gives it. The usual client ports count in any case. */
+static void note_member(struct loopback *loopback, const struct options *o, struct span url,
+                        unsigned client_port)
 {
-    struct member_address a = {0};
+    struct peer_url parts = peer_url_split(url);
+    uint64_t port = loopback->port, peer_port;
 
-    buf_add(urls, ",", urls->len > 0);
+    if ((!span_eq(parts.host, SPAN("127.0.0.1")) && !span_eq_nocase(parts.host, "localhost")) ||
+        peer_url_same(url, span_of(o->initial_advertise_peer_urls)))
+        return;
+    if (port == MEMBER_CLIENT_PORT || port == client_port ||
+        (num_u64(parts.port, &peer_port) && (port == peer_port || port + 1 == peer_port)))
+        loopback->may_be_anothers = true;
+}
+
+/* Leaves `a` alone if the member is written as a URL. */
+static int add_peer_url(struct buf *url, struct member_address *a, struct span member, bool tls,
+                        struct err *e)
+{
     if (memmem(member.ptr, member.len, "://", 3) != NULL) {
-        buf_span(urls, member);
+        buf_span(url, member);
         return 0;
     }
-    if (member_address_read(&a, member, JOIN_FORM, e) != 0)
+    if (member_address_read(a, member, JOIN_FORM, e) != 0)
         return err_wrap(e, "--join %.*s", (int)member.len, member.ptr);
     /* Whoever writes HOST:2380 means the usual peer port. */
-    bool names_peer_port = a.ports[CLIENT_PORT] == MEMBER_CLIENT_PORT + 1 &&
+    bool names_peer_port = a->ports[CLIENT_PORT] == MEMBER_CLIENT_PORT + 1 &&
                            span_eq(span_from(member, member.len - strlen(":2380")), SPAN(":2380"));
-    member_address_url(urls, &a, names_peer_port ? CLIENT_PORT : PEER_PORT, tls);
+    member_address_url(url, a, names_peer_port ? CLIENT_PORT : PEER_PORT, tls);
     return 0;
 }
 
 /* Hosts get the scheme of the own peer URL, which a proxy lacks. The other ways to find a cluster
  * are cleared, so that nothing can found one. */
-static int take_join(struct options *o, struct err *e)
+static int take_join(struct options *o, struct loopback *loopback, struct err *e)
 {
     bool tls = OPTIONS_GIVEN(o, initial_advertise_peer_urls)
                    ? strcasestr(o->initial_advertise_peer_urls, "https://") != NULL
@@ -116,8 +138,17 @@ static int take_join(struct options *o, struct err *e)
     struct buf urls = {0};
     int rv = 0;
 
-    for (struct span rest = span_of(o->join); rv == 0 && rest.len > 0;)
-        rv = add_peer_url(&urls, peer_url_trim(span_cut(&rest, ',')), tls, e);
+    for (struct span rest = span_of(o->join); rv == 0 && rest.len > 0;) {
+        struct member_address a = {0};
+
+        buf_add(&urls, ",", urls.len > 0);
+
+        size_t start = urls.len;
+
+        rv = add_peer_url(&urls, &a, peer_url_trim(span_cut(&rest, ',')), tls, e);
+        if (rv == 0)
+            note_member(loopback, o, span_from(buf_as_span(&urls), start), a.ports[CLIENT_PORT]);
+    }
     options_replace(&o->join, buf_cstr(&urls));
     options_replace(&o->initial_cluster_state, "existing");
     options_replace(&o->initial_cluster, "");
@@ -127,35 +158,24 @@ static int take_join(struct options *o, struct err *e)
     return rv == 0 ? 0 : OPTIONS_BLAME(o, join, e);
 }
 
-/* Whether the list of members names another one at 127.0.0.1. Call it after take_join. */
-static bool has_member_at_loopback(const struct options *o)
+static void note_initial_cluster(struct loopback *loopback, const struct options *o)
 {
-    for (struct span rest = span_of(o->join[0] != '\0' ? o->join : o->initial_cluster);
-         rest.len > 0;) {
+    for (struct span rest = span_of(o->initial_cluster); rest.len > 0;) {
         struct span url = span_cut(&rest, ',');
 
-        if (o->join[0] == '\0' && span_eq(peer_url_trim(span_cut(&url, '=')), span_of(o->name)))
-            continue;
-        url = peer_url_trim(url);
-
-        struct span host = peer_url_split(url).host;
-
-        if ((span_eq(host, SPAN("127.0.0.1")) || span_eq_nocase(host, "localhost")) &&
-            !peer_url_same(url, span_of(o->initial_advertise_peer_urls)))
-            return true;
+        if (!span_eq(peer_url_trim(span_cut(&url, '=')), span_of(o->name)))
+            note_member(loopback, o, peer_url_trim(url), 0);
     }
-    return false;
 }
 
-/* Lets clients on this host connect without --endpoints, unless that would take the port of another
- * member on the same host. */
+/* Lets clients on this host connect without --endpoints. */
 static void add_loopback(struct options *o, const struct member_address *a)
 {
     struct buf urls = {0};
 
     if (o->from[options_row(AT(listen_client_urls))] != FROM_DEFAULT ||
         has_certificate(&o->client_tls) || a->address_bytes == 0 ||
-        strcmp(a->host, "127.0.0.1") == 0 || has_member_at_loopback(o))
+        strcmp(a->host, "127.0.0.1") == 0)
         return;
     buf_printf(&urls, "%s,http://127.0.0.1:%u", o->listen_client_urls, a->ports[CLIENT_PORT]);
     set_urls(o, AT(listen_client_urls), &urls);
@@ -166,10 +186,13 @@ int options_take_addresses(struct options *o, struct err *e)
 {
     struct member_address a = {0};
     int rv = o->address[0] != '\0' ? take_address(o, &a, e) : 0;
+    struct loopback loopback = {.port = a.ports[CLIENT_PORT]};
 
     if (rv == 0 && o->join[0] != '\0')
-        rv = take_join(o, e);
-    if (rv == 0)
+        rv = take_join(o, &loopback, e);
+    else
+        note_initial_cluster(&loopback, o);
+    if (rv == 0 && !loopback.may_be_anothers)
         add_loopback(o, &a);
     return rv;
 }

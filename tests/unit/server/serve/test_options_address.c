@@ -58,22 +58,56 @@ static const struct {
      "http://127.0.1.1:2380"},
 };
 
-TEST(address_gives_the_defaults_of_four_urls, .times = CP_COUNT(addresses))
+static void read_words(struct options *o, const char *const *words)
 {
     char *argv[CP_COUNT(addresses[0].words) + 1] = {NULL};
-    struct options o;
     struct err e = {0};
     int argc = 0;
 
     argv[argc++] = mem_strdup("copse");
-    for (const char *const *word = addresses[_i].words; *word != NULL; word++)
+    for (const char *const *word = words; *word != NULL; word++)
         argv[argc++] = mem_strdup(*word);
-    ck_assert_msg(options_read(&o, argc, argv, &e) == 0, "%s", e.text);
+    ck_assert_msg(options_read(o, argc, argv, &e) == 0, "%s", e.text);
+    while (argc > 0)
+        mem_free(argv[--argc]);
+}
+
+TEST(address_gives_the_defaults_of_four_urls, .times = CP_COUNT(addresses))
+{
+    struct options o;
+
+    read_words(&o, addresses[_i].words);
     ck_assert_str_eq(o.listen_client_urls, addresses[_i].listen_client);
     ck_assert_str_eq(o.advertise_client_urls, addresses[_i].client);
     ck_assert_str_eq(o.listen_peer_urls, addresses[_i].listen_peer);
     ck_assert_str_eq(o.initial_advertise_peer_urls, addresses[_i].peer);
     options_fini(&o);
-    while (argc > 0)
-        mem_free(argv[--argc]);
+}
+
+static const struct {
+    const char *words[3];
+    bool adds_loopback;
+} neighbours[] = {
+    {{"--address=10.0.0.1:2381:2382", "--join=localhost"}, true},
+    {{"--address=10.0.0.1:2381:2382", "--join=localhost:2380"}, true},
+    {{"--address=10.0.0.1:2381:2382", "--initial-cluster=a=http://127.0.0.1:2380"}, true},
+    {{"--address=10.0.0.1:4001", "--join=10.0.0.2:4001,localhost"}, true},
+    {{"--address=10.0.0.1:4001", "--initial-cluster=default=http://127.0.0.1:4002"}, true},
+    {{"--address=10.0.0.1", "--join=localhost:4001:7001"}, false},
+    {{"--address=10.0.0.1:2380", "--join=localhost"}, false},
+    {{"--address=10.0.0.1:4001", "--join=10.0.0.2,localhost:4001:7001,10.0.0.3"}, false},
+    {{"--address=10.0.0.1:7000", "--join=localhost:4001:7001"}, false},
+    {{"--address=10.0.0.1:7001", "--join=localhost:4001:7001"}, false},
+    {{"--address=10.0.0.1:7000", "--join=http://127.0.0.1:7001"}, false},
+    {{"--address=10.0.0.1:7000", "--initial-cluster=a=http://localhost:7001"}, false},
+};
+
+TEST(loopback_is_left_out_only_if_another_member_may_need_the_port, .times = CP_COUNT(neighbours))
+{
+    struct options o;
+
+    read_words(&o, neighbours[_i].words);
+    ck_assert_int_eq(strstr(o.listen_client_urls, "//127.0.0.1:") != NULL,
+                     neighbours[_i].adds_loopback);
+    options_fini(&o);
 }
