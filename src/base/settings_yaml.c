@@ -39,6 +39,23 @@ static int refuse(struct reading *r, const char *what, struct span word)
                    word.len > 0 ? word.ptr : "");
 }
 
+int settings_yaml_add_hint(struct span text, size_t line, struct err *e)
+{
+    struct buf hint = {0};
+
+    yaml_hint_add(&hint, text, line);
+    err_add(e, VOICE(buf_cstr(&hint), ""));
+    buf_fini(&hint);
+    return ERR_USAGE;
+}
+
+/* Text without quotes, such as {{ name }}, can be valid YAML that has another shape. */
+static int refuse_shape(struct reading *r, const char *what, struct span word)
+{
+    refuse(r, what, word);
+    return settings_yaml_add_hint(r->text, r->event.start_mark.line + 1, r->e);
+}
+
 static int next(struct reading *r)
 {
     yaml_event_delete(&r->event);
@@ -49,13 +66,9 @@ static int next(struct reading *r)
         return err_set(r->e, ERR_USAGE, "%s: not UTF-8 text: %s", r->path, problem);
 
     size_t line = r->parser.problem_mark.line + 1;
-    struct buf hint = {0};
 
-    yaml_hint_add(&hint, r->text, line);
-    err_set(r->e, ERR_USAGE, "%s:%zu: not YAML: %s%s", r->path, line, problem,
-            VOICE(buf_cstr(&hint), ""));
-    buf_fini(&hint);
-    return ERR_USAGE;
+    err_set(r->e, ERR_USAGE, "%s:%zu: not YAML: %s", r->path, line, problem);
+    return settings_yaml_add_hint(r->text, line, r->e);
 }
 
 static bool is_null(const yaml_event_t *event)
@@ -79,7 +92,7 @@ static int read_list(struct reading *r, struct yaml_setting *s)
         if (r->event.type == YAML_SEQUENCE_END_EVENT)
             return 0;
         if (r->event.type != YAML_SCALAR_EVENT)
-            return refuse(r, "a list of plain values is expected for", buf_as_span(&s->name));
+            return refuse_shape(r, "a list of plain values is expected for", buf_as_span(&s->name));
         if (!is_first)
             buf_char(&s->value, ',');
         buf_span(&s->value, text_of(&r->event));
@@ -112,7 +125,7 @@ static int read_setting(struct reading *r, struct yaml_setting *s)
     } else if (r->event.type == YAML_SEQUENCE_START_EVENT) {
         rv = read_list(r, s);
     } else {
-        rv = refuse(r, "a plain value or a list of them is expected for", name);
+        rv = refuse_shape(r, "a plain value or a list of them is expected for", name);
     }
     if (rv == 0 && span_contains(buf_as_span(&s->value), SPAN("\0")))
         rv = refuse(r, "a value must not have a NUL in it", name);
@@ -140,7 +153,7 @@ static int read_mapping(struct reading *r)
             continue;
         }
         if (r->event.type != YAML_SCALAR_EVENT)
-            return refuse(r, "the name of a setting is expected", SPAN(""));
+            return refuse_shape(r, "the name of a setting is expected", SPAN(""));
         if (file->n == SETTINGS_YAML_MAX)
             return refuse(r, "too many settings", SPAN(""));
 

@@ -36,6 +36,8 @@ struct settings_yaml {
  * mistake, so call settings_yaml_fini in any case. */
 int settings_yaml_read(struct settings_yaml *out, const char *path, struct span text,
                        struct err *e) CP_MUST_CHECK;
+/* Completes `e` with advice for a value on that line that may lack quotes. Returns ERR_USAGE. */
+int settings_yaml_add_hint(struct span text, size_t line, struct err *e);
 /* Returns NULL if the file lacks this setting. */
 const struct yaml_setting *settings_yaml_find(const struct settings_yaml *file, struct span section,
                                               struct span name);

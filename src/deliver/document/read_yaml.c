@@ -69,6 +69,17 @@ static bool refuse_syntax(struct reader *r, const yaml_parser_t *parser)
     return false;
 }
 
+/* Text without quotes, such as {{ name }}, can be a map whose name is a map. */
+static bool refuse_name(struct reader *r)
+{
+    struct buf hint = {0};
+
+    yaml_hint_add(&hint, r->text, r->out->place.line);
+    document_refuse(r->out, "a name must be text, not a map or list%s", buf_cstr(&hint));
+    buf_fini(&hint);
+    return false;
+}
+
 /* ---- the first pass ---- */
 
 struct totals {
@@ -245,7 +256,7 @@ static bool collect_pairs(struct reader *r, const yaml_node_t *map, unsigned dep
 
         note_place(r, name->start_mark);
         if (name->type != YAML_SCALAR_NODE)
-            return document_refuse(r->out, "a name must be text, not a map or list");
+            return refuse_name(r);
         if (is_reset(name) || (is_merge(name) && is_reset(value)))
             return refuse_reset(r);
         if (is_merge(name)) {

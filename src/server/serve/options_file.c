@@ -14,6 +14,7 @@
 struct reading {
     struct options *options;
     const char *path;
+    struct span text;
     bool seen[OPTIONS_MAX];
     struct err *e;
 };
@@ -78,20 +79,26 @@ static int unknown_name(struct reading *r, const struct yaml_setting *s)
 static int set(struct reading *r, struct yaml_setting *s)
 {
     struct span key = buf_as_span(&s->name);
-    if (s->kind == YAML_SETTING_SECTION && find_section(key, 0).len > 0)
-        return 0;
+    if (find_section(key, 0).len > 0) /* one with only comments in it is null */
+        return s->kind == YAML_SETTING_VALUE
+                   ? refuse(r, s, "indented settings are expected below the section")
+                   : 0;
     const struct option_def *d = find_key(buf_as_span(&s->section), key), *flag = options_find(key);
     if (d == NULL && flag != NULL) { /* in the wrong section: etcd skips it; so do we, and warn */
         r->options->misplaced[flag - options_table] = true;
         return 0;
     }
-    if (d == NULL || d->group == GROUP_PROGRAM)
+    if (d == NULL)
         return unknown_name(r, s);
+    if (d->group == GROUP_PROGRAM)
+        return refuse(r, s, "this flag cannot be set in a file");
     if (r->seen[d - options_table])
         return refuse(r, s, "set twice");
     r->seen[d - options_table] = true;
-    if (s->kind == YAML_SETTING_SECTION)
-        return refuse(r, s, "a plain value or a list of them is expected for");
+    if (s->kind == YAML_SETTING_SECTION) {
+        refuse(r, s, "a plain value or a list of them is expected for");
+        return settings_yaml_add_hint(r->text, s->line, r->e);
+    }
     if (s->kind == YAML_SETTING_NULL)
         return 0;
     char spoken[ERR_TEXT_BYTES / 2];
@@ -116,8 +123,9 @@ int options_read_file(struct options *o, const char *path, struct err *e)
     struct buf text = {0};
     struct settings_yaml file = {0};
     int rv = read_bytes(path, &text, e);
+    r.text = buf_as_span(&text);
     if (rv == 0)
-        rv = settings_yaml_read(&file, path, buf_as_span(&text), e);
+        rv = settings_yaml_read(&file, path, r.text, e);
     /* Also after a mistake in the YAML, so that the first mistake of the file is reported. */
     int set_rv = 0;
     for (size_t i = 0; i < file.n && set_rv == 0; i++)

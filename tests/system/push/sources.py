@@ -82,6 +82,7 @@ REFUSED = [
     ("yaml", "a: 1\n---\n---\n''", ":3: a second document"),
     ("yaml", "a: *b", ":1: found undefined alias"),
     ("yaml", "[a]: b", "a name must be text"),
+    ("yaml", "a: {{ b }}", "begins with {, put it in quotes"),
     ("yaml", "<<: a", "<< takes a map"),
     ("yaml", "# nothing", "add --allow-empty"),
     ("yaml", "a: &a [*a]", "1024 levels"),
