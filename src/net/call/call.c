@@ -15,9 +15,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 
-#define KEEPALIVE_IDLE_S     5L
-#define KEEPALIVE_INTERVAL_S 2L
-#define LATE_ANSWER_S        12 /* enough for two name servers that are down */
+#define LATE_ANSWER_S 12 /* enough for two name servers that are down */
 
 static CURLcode library_result;
 
@@ -207,8 +205,8 @@ void call_init(struct call *c, const struct peer_trust *trust, const char *url, 
     curl_easy_setopt(e, CURLOPT_FORBID_REUSE, 1L);
     curl_easy_setopt(e, CURLOPT_TCP_NODELAY, 1L);
     curl_easy_setopt(e, CURLOPT_TCP_KEEPALIVE, 1L);
-    curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, KEEPALIVE_IDLE_S);
-    curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
+    curl_easy_setopt(e, CURLOPT_TCP_KEEPIDLE, (long)CALL_PROBE_IDLE_S);
+    curl_easy_setopt(e, CURLOPT_TCP_KEEPINTVL, (long)CALL_PROBE_INTERVAL_S);
     curl_easy_setopt(e, CURLOPT_SOCKOPTFUNCTION, on_socket);
     curl_easy_setopt(e, CURLOPT_SOCKOPTDATA, c);
     curl_easy_setopt(e, CURLOPT_HEADERFUNCTION, on_header);

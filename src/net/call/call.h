@@ -14,6 +14,10 @@
 /* A connection ends when bytes stay unacknowledged for this long. That includes bytes that cannot
  * be sent because the other server does not read. */
 #define CALL_SILENCE_MS 5000
+/* An idle connection ends after that time too, however few probes were sent: see TCP_USER_TIMEOUT
+ * in tcp(7). So two probes must fit into it, or one lost packet would end the connection. */
+#define CALL_PROBE_IDLE_S     3
+#define CALL_PROBE_INTERVAL_S 1
 
 /* Calls that run side by side. Must not move between call_multi_init and call_multi_fini. */
 struct call_multi {

@@ -13,13 +13,12 @@
  * place is needed when it comes back. */
 static void set_keepalive(int fd)
 {
-    int on = 1, idle_s = 5, each_s = 2, times = 3;
+    int on = 1, idle_s = CALL_PROBE_IDLE_S, each_s = CALL_PROBE_INTERVAL_S;
     unsigned silence_ms = CALL_SILENCE_MS;
 
     (void)setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof(on));
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, sizeof(idle_s));
     (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &each_s, sizeof(each_s));
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &times, sizeof(times));
     (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
 }
 

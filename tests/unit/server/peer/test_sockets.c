@@ -93,3 +93,33 @@ TEST(a_dropped_peer_may_hang_up_late)
     node_reach(&a, &b, 2);
     close_kept();
 }
+
+static int tcp_option(int fd, int name)
+{
+    int value;
+
+    ck_assert_int_eq(getsockopt(fd, IPPROTO_TCP, name, &value, &(socklen_t){sizeof(value)}), 0);
+    return value;
+}
+
+/* Linux ends the connection at the first time for a probe that is not before the timeout. */
+static void assert_survives_a_lost_probe(int fd)
+{
+    int second_probe_s = tcp_option(fd, TCP_KEEPIDLE) + tcp_option(fd, TCP_KEEPINTVL);
+    int timeout_ms = tcp_option(fd, TCP_USER_TIMEOUT);
+
+    ck_assert_int_lt(second_probe_s * 1000, timeout_ms);
+    ck_assert_int_le(timeout_ms, 5000);
+}
+
+/* A proxy makes its calls in the same way. Accepted sockets inherit the times of the listener. */
+TEST(one_lost_probe_ends_no_connection)
+{
+    node_open(&b);
+    atomic_store(&keeper()->on, true);
+    node_meet(&a, &b);
+    node_reach(&a, &b, 1);
+    assert_survives_a_lost_probe(keeper()->fds[0]);
+    assert_survives_a_lost_probe(b.fd);
+    close_kept();
+}
