@@ -2,6 +2,7 @@
 # suites: slow
 """A cluster can go back to the last release until its first trial. Skipped where git does not have that commit."""
 import os
+import re
 import sys
 
 from trying import offer, transaction
@@ -32,7 +33,7 @@ def test_only_the_first_trial_closes_the_way_back(released):
 
         replace(os.environ["COPSE"])
         wait_for(lambda: other.ask("POST", "/v2/trials?token=1", body).status == 201, "no trial starts")
-        assert "level.raise level=5" in new.log() + other.log()
+        assert re.search("level.raise level=5 .*versions before 1.0.0", new.log() + other.log())
         assert other.stop() == 0
         other.program = released
         cluster.launch(other)

@@ -127,6 +127,11 @@ static bool settle(const struct feature_level *l, struct proposal *p)
     return true;
 }
 
+/* The first release knows all levels so far. */
+#define OLDER_VERSIONS "versions before 1.0.0"
+#define RAISE_EFFECT   "all releases can still use the data, but " OLDER_VERSIONS " may not"
+_Static_assert(FEATURE_LEVEL == 5, "level.raise must name the versions that lack the new level");
+
 static void log_raise(uint32_t level, bool for_clock)
 {
     if (for_clock)
@@ -134,14 +139,13 @@ static void log_raise(uint32_t level, bool for_clock)
             "level.raise", LOG_U("level", level),
             LOG_S("reason", "keys have a TTL, and their expiration is more than a minute off the "
                             "clock"),
-            LOG_S("effect", "it follows the clock; older versions of copse cannot use the data "
-                            "any more"),
-            LOG_S("do", "nothing, unless you want to go back to an older version: then export "
-                        "the keys, and import them into a new cluster"));
+            LOG_S("effect", "it follows the clock; " RAISE_EFFECT),
+            LOG_S("do", "nothing, unless you want to go back to " OLDER_VERSIONS ": then "
+                        "export the keys, and import them into a new cluster"));
     else
         log_info("level.raise", LOG_U("level", level),
                  LOG_S("reason", "a request needs it, and every member supports it"),
-                 LOG_S("effect", "older versions of copse cannot use the data any more"));
+                 LOG_S("effect", RAISE_EFFECT));
 }
 
 /* Any member may ask for it: what is not said by the leader is sent to it, and the leader, who may

@@ -116,7 +116,7 @@ TEST(closing_the_way_back_is_told)
     rewind(log);
     while (!told && fgets(line, sizeof(line), log) != NULL)
         told = strstr(line, "warn level.raise") != NULL && strstr(line, "off the clock") != NULL &&
-               strstr(line, "export the keys") != NULL;
+               strstr(line, "export the keys") != NULL && strstr(line, "before 1.0.0") != NULL;
     ck_assert(told);
     fclose(log);
 }
