@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 
 #define REDIRECTS_MAX 10
+#define SILENT_PAUSES 3 /* an ordinary burst of requests is over by then */
 #define UNCERTAIN     "; the change may have been made: look before you repeat it"
 
 void client_start_clock(struct client *c, int64_t timeout_ns)
@@ -373,6 +374,22 @@ void client_find_live(struct client *c)
     fail_fini(&f);
 }
 
+void client_tell_of_pause(struct client *c, const struct fail *f, unsigned pauses)
+{
+    bool lacks_memory = fail_has(f, FAIL_BUSY_MEMORY);
+    bool stays_busy = fail_has(f, FAIL_BUSY) && pauses >= SILENT_PAUSES;
+
+    if (c->has_told_of_pause || voice_get() != VOICE_PLAIN || (!lacks_memory && !stays_busy))
+        return;
+    c->has_told_of_pause = true;
+    fputs(lacks_memory
+              ? "Waiting for the server to have enough free memory. If this lasts, the request is "
+                "too large for it: raise --max-memory of the members, or do less at a time.\n"
+              : "Waiting for the server, which has too many requests at once. If `copse status` "
+                "shows that it is short of memory, raise its --max-memory.\n",
+          stderr);
+}
+
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f)
 {
@@ -390,6 +407,7 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
                 client_explain_future(c, f);
             return rc;
         }
+        client_tell_of_pause(c, f, pauses);
         if (!http_pause(c->http, (int)pause_ms)) {
             fail_clear(f);
             return fail_cut_short(f, FAIL_WOKEN);

@@ -17,6 +17,7 @@ struct client {
     struct http *http;
     struct followed_cluster cluster; /* the first one that has answered */
     bool has_warned_of_cluster;
+    bool has_told_of_pause;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
     enum http_condition condition; /* as the last response says */
     bool wants_https;              /* all given endpoints are https */
@@ -77,6 +78,10 @@ bool client_reload_password(struct client *c);
  * not known. After Retry-After it waits and asks again, while it has time. */
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f) CP_MUST_CHECK;
+
+/* Before a pause that a busy server has asked for: says what the command waits for, once. `pauses`
+ * counts the earlier ones of this request. client_do does this itself. */
+void client_tell_of_pause(struct client *c, const struct fail *f, unsigned pauses);
 
 /* If `seeks_live` is set, pins an endpoint that answers a read, and is not sick. A write cannot
  * look for one itself, because it is not repeated after an error. client_do does this before a
