@@ -12,9 +12,10 @@ from lib import quick_passwords
 from lib.client import Client
 from lib.harness import run
 from lib.member import Member
+from lib.routes import routes
 
 LATER = "2200-01-01T00:00:00Z"
-API = pathlib.Path(os.environ["TOP_SRCDIR"], "src", "api")
+FORM_H = pathlib.Path(os.environ["TOP_SRCDIR"], "src/api/common/form.h")
 
 # `needs` has words such as read:/a, write:/a/*, backup and root. Without one of them, the status is 401 or the body lacks `shows`.
 Row = collections.namedtuple("Row", "method path needs body shows", defaults=(None, b""))
@@ -96,26 +97,20 @@ NOT_FOR_LISTINGS = ["prevIndex=1", "prevValue=1", "prevExist=true", "noValueOnSu
                     "createdIndex=1", "to=1", "dryRun", "partial", "age=1", "bytes=1", "change=1", "fence=1", "message=1"]
 
 
-def source(pattern):
-    return "".join(path.read_text(encoding="utf-8") for path in API.glob(pattern))
-
-
 def test_each_route_has_a_row():
-    routes = re.findall(r'\{\s*"(/[^"]*)",\s+\w+,\s+ACCESS_\w+,([^,]*),', source("*/*.c"))
-    assert len(routes) == source("*/*.c").count("ACCESS_"), "a table of routes has a form that this test cannot read"
+    paths = [path for path, _, _ in routes()]
 
     def route_of(row):
-        return max((path for path, _ in routes if re.match(re.escape(path) + "($|[/?])", row.path)), key=len)
+        return max((path for path in paths if re.match(re.escape(path) + "($|[/?])", row.path)), key=len)
 
     have = {(route_of(row), row.method) for row in ROWS}
-    for path, flags in routes:
-        methods = ["GET", "PUT", "DELETE"] if "ANY_METHOD" in flags else re.findall(r"ROUTE_(GET|PUT|POST|DELETE|PATCH)\b", flags)
+    for path, methods, _ in routes():
         for method in methods:
             assert (path, method) in have, "ROWS lacks %s %s" % (method, path)
 
 
 def test_each_parameter_is_decided():
-    names = set(re.findall(r'X\(\w+, "(\w+)"\)', source("common/form.h")))
+    names = set(re.findall(r'X\(\w+, "(\w+)"\)', FORM_H.read_text(encoding="utf-8")))
     decided = {re.match(r"\w+", query).group() for query in NEED_A_STAR + NEED_THE_KEY + NOT_FOR_LISTINGS}
     assert names == decided, "decide which permission these need in a listing: %s" % (names ^ decided)
 
