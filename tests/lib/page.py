@@ -18,7 +18,7 @@ A reader must get the same results without the hidden lines. So such a line may 
 servers or play a second terminal, but it creates no key or file that a visible command needs. tests/build/blocks.py checks that.
 
 Ports of 127.0.0.1 in commands become free ones. What differs between two runs is compared by its form: ids, times, times
-to live, who leads. Standard library only."""
+to live, who leads, the figures in the table of `copse status`. Standard library only."""
 import os
 import re
 import shlex
@@ -38,6 +38,7 @@ FORMS = [
     (r"\b(?=[0-9a-f]*[a-f])[0-9a-f]{12,16}\b|\b[0-9]{16}\b", "ID"),
     (r'"ttl":\d+', '"ttl":N'),
     (r"\bisLeader=\w+", "isLeader=WHO"),
+    (r"\bunreachable for \d+", "unreachable for N"),
     (r"\bup to entry \d+", "up to entry N"),
     (r"(?m)^(\S+) \d+ current$", r"\1 N current"),  # of rollout: the reports of machines take indexes, in any order
     # in the order of ids
@@ -124,13 +125,23 @@ def form_of(text):
     return text.replace("//localhost:", "//127.0.0.1:").replace("\r", "").strip("\n")
 
 
+def status_row_pattern(line):
+    """Returns None unless the line is a whole row of the table of `copse status`. Any member may lead, and figures and widths vary."""
+    cells = re.split("  +", line)
+    if len(cells) != 7 or cells[1] not in ("ROLE", "leader", "follower", "unknown") or "..." in line:
+        return None
+    name, role, state, *figures = cells
+    return "  +".join([re.escape(name), "(?:leader|follower)" if role in ("leader", "follower") else role, state.replace("seconds", "seconds?"),
+                       *(r"\d.*" if figure[0].isdigit() else figure for figure in figures)])
+
+
 def agrees(printed, shown):
     pattern = ""
     for line in form_of(shown).split("\n"):
         if line == "...":
             pattern += r"(?:.*\n)*?"
         else:
-            pattern += ".*".join(re.escape(part) for part in line.split("...")) + "\n"
+            pattern += (status_row_pattern(line) or ".*".join(re.escape(part) for part in line.split("..."))) + "\n"
     return re.fullmatch(pattern, form_of(printed) + "\n") is not None
 
 
