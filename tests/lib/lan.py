@@ -22,7 +22,8 @@ for source; do
     case $source in -r | -p | -rp | "$target") ;; *) ssh "${target%%:*}" cp -r "$PWD/$source" "${target#*:}" ;; esac
 done
 """
-SSH = r"""read -r pid <"$LAN/$1/holder"; shift
+SSH = r"""if [ "$1" = -n ]; then shift; exec </dev/null; fi
+read -r pid <"$LAN/$1/holder"; shift
 exec env -i LAN="$LAN" PATH="$PATH" LD_PRELOAD="$LD_PRELOAD" setsid -w nsenter -t "$pid" -n -m -u sh -c "$*"
 """
 # nginx has started or reloaded when its log says so. Waiting for that keeps a short health check from seeing the old workers.
@@ -80,16 +81,16 @@ def end_once(*_):
 
 
 def script_of(unit):
-    """Takes the name of the instance, and a file for its process id."""
+    """Takes the name of the instance, and a file for its process id, which it writes once it has read its settings."""
     shell = {"Environment": "export %s", "EnvironmentFile": "test ! -e %s || . %s", "ExecStartPre": 'eval "%s"',
              "ExecStart": 'eval "exec %s"', "StateDirectory": "mkdir -p /var/lib/%s"}
     settings = [s for s in re.findall(r"^(\w+)=[-+]?(.*)", unit.replace("\\\n", " "), re.M) if s[0] in shell]
-    text = 'echo $$ >"$2"; set -a\n'
-    for name, value in sorted(settings, key=lambda s: s[0].startswith("Exec")):
+    lines = {False: "", True: ""}
+    for name, value in settings:
         for old, new in ("@bindir@/", ""), ("%i", "$1"), ("$$", "\\$"), ('"', '\\"'):
             value = value.replace(old, new)
-        text += shell[name].replace("%s", value) + "\n"
-    return text
+        lines[name.startswith("Exec")] += shell[name].replace("%s", value) + "\n"
+    return "set -a\n" + lines[False] + 'echo $$ >"$2"\n' + lines[True]
 
 
 class Machine:

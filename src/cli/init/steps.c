@@ -29,13 +29,14 @@ static bool is_service(const struct steps *s, const struct planned_member *m)
     return !planned_member_is_local(m);
 }
 
-/* Only for a service. A command that has single quotes must be safe in double ones. */
+/* Only for a service. A command that has single quotes must be safe in double ones. Without -n, ssh
+ * would swallow the later commands if they are piped into a shell. */
 static void on_host(const struct steps *s, const struct planned_member *m, const char *command)
 {
     char quote = strchr(command, '\'') != NULL ? '"' : '\'';
 
     if (is_service(s, m))
-        buf_printf(s->out, "  ssh %s %c%s%c\n", m->at.host, quote, command, quote);
+        buf_printf(s->out, "  ssh -n %s %c%s%c\n", m->at.host, quote, command, quote);
 }
 
 /* Only for a member that is no service. */
@@ -65,7 +66,7 @@ static void add_copy(const struct steps *s, const struct planned_member *m, cons
  * scp cannot copy "DIR/.". */
 static void add_copy_of_all(const struct steps *s, const struct planned_member *m)
 {
-    buf_printf(s->out, "  ssh %s install -d /etc/copse && scp -rp ", m->at.host);
+    buf_printf(s->out, "  ssh -n %s install -d /etc/copse && scp -rp ", m->at.host);
     add_copy(s, m, "*");
 }
 
@@ -80,7 +81,7 @@ static void copy_files(const struct steps *s, const struct planned_member *m)
         "\nThe next command keeps any copse.yaml and ca.pem of the host as *.old, and prints "
         "the lines that the new files lack.\nAdd the settings or CAs that you still need, "
         "but no old address, to the files of %s in %s before you go on:\n\n"
-        "  ssh %s 'for f in /etc/copse/copse.yaml /etc/copse/ca.pem; do " KEEP_FILE
+        "  ssh -n %s 'for f in /etc/copse/copse.yaml /etc/copse/ca.pem; do " KEEP_FILE
         "; done' | grep -vxF -f ",
         m->name, s->dir, m->at.host);
     settings_path(s->out, s->dir, m->name, "copse.yaml -f ");
@@ -271,7 +272,7 @@ static void move_member(const struct steps *s)
             set_data_aside(s, m);
             on_host(s, old, "touch " VARIABLES);
             buf_printf(s->out,
-                       "  ssh %s tar -c -C / etc/default/copse etc/copse var/lib/copse/member | "
+                       "  ssh -n %s tar -c -C / etc/default/copse etc/copse var/lib/copse/member | "
                        "ssh %s tar -x --backup=numbered -C /\n",
                        old->at.host, m->at.host);
             on_host(s, m, "find /etc/copse /etc/default -name \"*.~*~\"");
@@ -344,7 +345,8 @@ static void create_cluster(const struct steps *s)
                 "If the service has run on a machine before, stop it there, and move " DATA
                 "/member away.\nWith its old data, it would not join the others. Also move away "
                 "its copse.yaml and ca.pem in /etc/copse, which scp would replace,\nand delete "
-                "any COPSE_JOIN from " VARIABLES ", or it would wait for its old cluster.\n\n");
+                "any COPSE_JOIN and COPSE_INITIAL_CLUSTER_STATE from " VARIABLES
+                ", or it would wait for its old cluster.\n\n");
     buf_lit(s->out, "Start the members, in any order. A service needs root:\n\n");
     for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
         if (!is_service(s, m)) {
@@ -353,8 +355,14 @@ static void create_cluster(const struct steps *s)
         }
         add_copy_of_all(s, m);
         /* enable --now would leave a server running that has the old settings. */
-        buf_printf(s->out, " && ssh %s 'systemctl enable copse && systemctl restart copse'\n",
+        buf_printf(s->out, " && ssh -n %s 'systemctl enable copse && systemctl restart copse'\n",
                    m->at.host);
+    }
+    if (list->n == 1 && is_service(s, &list->members[0])) {
+        buf_lit(s->out,
+                "\nOnce it has started, keep it from starting with an empty store if it ever "
+                "loses its data:\n\n");
+        on_host(s, &list->members[0], "echo COPSE_INITIAL_CLUSTER_STATE=existing >>" VARIABLES);
     }
     buf_lit(s->out, "\nThen log in:\n\n  . ");
     settings_path(s->out, s->dir, "admin", "env");
@@ -380,7 +388,7 @@ static void renew(const struct steps *s)
                    "The next command keeps the host's ca.pem as ca.pem.old, and counts the CAs "
                    "in it and in the new file.\nIf the first number is higher, add the CAs that "
                    "you still need to the new file before you go on:\n\n"
-                   "  ssh %s 'f=/etc/copse/ca.pem; " KEEP_FILE "' | grep -c BEGIN - ",
+                   "  ssh -n %s 'f=/etc/copse/ca.pem; " KEEP_FILE "' | grep -c BEGIN - ",
                    m->at.host);
         settings_path(s->out, s->dir, m->name, "ca.pem\n");
         buf_lit(s->out, "  scp ");

@@ -26,7 +26,7 @@ def type_steps(lan, init):
         done = as_root(lan, command)
         assert done.returncode == 0, done
         printed += done.stdout
-        if started := re.match(r"ssh (\S+) 'systemctl (enable --now|restart)", command):
+        if started := re.match(r"ssh -n (\S+) 'systemctl (enable --now|restart)", command):
             ready = "copse --no-sync --endpoints https://%s:2379 ls --quorum" % started[1]
             wait_for(lambda c=ready: as_root(lan, c).returncode == 0, ready, pause_s=0.2)
     return printed

@@ -5,6 +5,7 @@ import itertools
 import os
 import re
 import shlex
+import subprocess
 import sys
 import tempfile
 
@@ -22,13 +23,13 @@ TRUE = {"with three or more members", "if the host still exists", "if the addres
 THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
 
 
-def written(name, numbers, hosts=None):
+def written(name, numbers, hosts=None, true=frozenset()):
     """Yields the words of each command of these steps, as it is typed on your computer."""
     for number in numbers:
         for block in MANUAL.steps(name)[number - 1].blocks:
-            for host in {**HOSTS, **(hosts or {})}[block.hosts] if set(block.conditions) <= TRUE else []:
-                for line in re.sub(r"\|\n +", "| ", block.command).splitlines():
-                    yield ["ssh", "10.0.0.%d" % host, line] if host else shlex.split(line)
+            for host in {**HOSTS, **(hosts or {})}[block.hosts] if set(block.conditions) <= TRUE | true else []:
+                for line in re.sub(r"([|&])\n +", r"\1 ", block.command).splitlines():
+                    yield ["ssh", "-n", "10.0.0.%d" % host, line] if host else shlex.split(line)
 
 
 def whole(name, first=1):
@@ -46,11 +47,17 @@ def with_repetition(name, first=1):
     return whole(name, first) + recast(written(name, MANUAL.repeated(name)), 2, 3)
 
 
-def printed_by(top, members, init):
-    for words in ["init", "prod", *members.split()], init[1:]:
-        done = forks.run([os.environ["COPSE"], *words], environment(), cwd=top)
-        assert done.returncode == 0, done
-    return [shlex.split(line) for line in re.findall(r"^  (?!https:|#)(.*)", done.stdout, re.M)]
+def init(top, *words):
+    done = forks.run([os.environ["COPSE"], *words], environment(), cwd=top)
+    assert done.returncode == 0, done
+    return done.stdout
+
+
+def printed_by(top, members, change=None):
+    printed = init(top, "init", "prod", *members.split())
+    if change:
+        printed = init(top, *change[1:])
+    return [shlex.split(line) for line in re.findall(r"^  (?!https:|#)(.*)", printed, re.M)]
 
 
 def compare(top, members, commands, used_hosts=()):
@@ -101,12 +108,35 @@ def test_rebuild_at_new_addresses(top):
 
 
 def test_renew(top):
-    init, *for_m1 = written("renew-certificates", [1, 2, 3])
-    compare(top, THREE, [init, *for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)])
+    renew, *for_m1 = written("renew-certificates", [1, 2, 3])
+    compare(top, THREE, [renew, *for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)])
+
+
+def test_set_up_a_single_member(top):
+    start, protect = written("set-up", [2], {"`m1`": [1]}, {"if it is the only member"})
+    assert printed_by(top, "m1=10.0.0.1")[:2] == [start, protect] and "STATE=existing" in protect[-1]
+
+
+def test_ssh_leaves_the_input_of_a_script_alone(top):
+    """Otherwise the first ssh swallows the commands after it, if they are piped into a shell."""
+    texts = ["".join(re.findall(r"^ *```(?:sh|console)\n(.*?)^ *```$", page, re.M | re.S)) for name, page in MANUAL.pages.items()
+             if name != "upgrade.md"]
+    for words in "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3", "--renew", "--move m2=10.0.0.5", "--replace m3", "--remove m3", "--rebuild m2":
+        texts.append(init(top, "init", "prod", *words.split()))
+    calls = re.findall(r"(?<!\| )\bssh .*", re.sub(r"\\\n *", "", "".join(texts)))
+    assert len(calls) > 30
+    swallow = [call for call in calls if not call.startswith("ssh -n ") and " <" not in call]
+    assert not swallow, swallow
 
 
 def commands_of(steps):
     return "".join(block.command for step in steps for block in step.blocks)
+
+
+def test_a_fetched_password_replaces_none(top):
+    fetch = MANUAL.steps("log-in-from-elsewhere")[1].blocks[0].command.splitlines()[0]
+    script = "scp() { echo old >root.password; }; %s; cat root.password; echo new >root.password; %s; cat root.password" % (fetch, fetch)
+    assert subprocess.check_output(script, shell=True, cwd=top, text=True) == "old\nnew\n"
 
 
 def test_a_procedure_that_stops_a_member_first_checks_the_others(_):

@@ -49,6 +49,7 @@ def set_up(site, kind):
            "echo COPSE_CONFIG_FILE=copse.yaml >service.env")
         reuse(site, used, for_a_new_cluster=True)
         with Steps(site, "set-up") as steps:
+            steps.cast(m1=site.members[0])
             steps.type()
         assert on(used, "cat /etc/copse/copse.yaml.old /etc/copse/ca.pem.old") == "name: earlier\nearlier\n"
 
@@ -164,9 +165,13 @@ def copy_files(site, steps):
 
 @procedure("begin-again", when=lambda site: site.has_first_password and site.accounts == (site.kind == "init"))
 def begin_again(site, steps):
+    backups, host = "/var/backups/copse", site.members[0].host
+    on(host, "mkdir -p {0} && touch {0}/09.jsonl {0}/09.jsonl.kept".format(backups))
+    steps.cast(m1=site.members[0], hosts={"the host of the backup timer": [host]}, conditions={"if you have one": True})
     steps.type(1)
     site.announce_loss(0)
-    steps.type(2, 3, 4)
+    steps.type_rest()
+    on(host, "test ! -e {0}/09.jsonl && ls {0}/*/09.jsonl {0}/*/09.jsonl.kept && rm -r {0}".format(backups))
     if site.accounts:
         site.add_account()
     on(MACHINE, "systemctl try-restart 'copse-pull@*' 'copse-register@*'")

@@ -42,7 +42,7 @@ def check_the_backup_is_served(server):
     eventually('curl -fsS -u "root:$(cat kept/root.password)" %s?quorum=true >keys.json' % url)
     assert "/motd" in sh("cat keys.json") and "/later" not in sh("cat keys.json")
     assert "requires user authentication" in attempt("curl -s " + url).stdout
-    on(server.host, "systemctl is-active copse-backup.timer")
+    on(server.host, "systemctl is-active copse-backup.timer && grep -x COPSE_INITIAL_CLUSTER_STATE=existing /etc/default/copse")
     run_logged_in(server, "export COPSE_USERNAME=root COPSE_PASSWORD_FILE=~/root.password")
 
 
@@ -56,9 +56,10 @@ def life_of_a_server(site, steps):
     for name in "open-server", "set-password":
         type_for(site, server, name)
     repeat_first_step(site, server, "set-password")
-    sh("mkdir -p kept")
+    sh("rm -rf kept && mkdir kept")
     with unittest.mock.patch.dict(os.environ):  # your computer stays logged in to the cluster
-        type_for(site, server, "log-in-from-elsewhere", {"root.password .": "root.password kept/", "$PWD": "$PWD/kept"})
+        type_for(site, server, "log-in-from-elsewhere", {"root.password .": "root.password kept/", "$PWD": "$PWD/kept",
+                                                         "-e root.password": "-e kept/root.password"})
     hour, day = sorted(type_for(site, server, "backup-timer")[host].split()[-2:])
     assert hour[:2].isdigit() and day[:3].isalpha(), (hour, day)
     repeat_first_step(site, server, "backup-timer")

@@ -78,7 +78,8 @@ class Steps:
         self.left = {step.number for step in self.steps}
         self.members, self.hosts, self.texts = {}, {}, {}
         self.conditions = {"after `copse init`": site.kind == "init", "with plain settings": site.kind == "plain",
-                           "if it has a `--wal-dir`": site.has_wal_dir, "with three or more members": len(site.members) >= 3}
+                           "if it has a `--wal-dir`": site.has_wal_dir, "with three or more members": len(site.members) >= 3,
+                           "if it is the only member": len(site.members) == 1}
 
     def __enter__(self):
         return self

@@ -44,7 +44,7 @@ class Operator:
         hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "the server": self.members,
                  "one database host": self.databases[:1], "each database host": self.databases, COMPUTER: [COMPUTER],
                  "`m3`": self.members[-1:]}
-        texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh m1": "ssh " + self.members[0], **self.texts}
+        texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh -n m1": "ssh -n " + self.members[0], **self.texts}
         found = []
         for block in self.manual.steps(name)[number - 1].blocks:
             assert set(block.conditions) <= {*CONDITIONS, *NEVER}, block

@@ -32,6 +32,11 @@ def test_the_page_works_as_typed(lan):
     assert all(lan.machines[host].log("app").startswith(loads) for host in MACHINES)
     wait_for(lambda: lan.machines["web3"].log("app") == loads + "workers = 4\n", "the restored file is not loaded")
 
+    server = lan.machines["10.0.0.1"]
+    lan.must("ssh 10.0.0.1 'systemctl stop copse && rm -r /var/lib/copse/* /var/lib/units/copse.log && systemctl start copse'")
+    wait_for(lambda: server.pid("copse") is None, "the server runs without its data")
+    assert "member.founded" not in server.log("copse"), server.log("copse")
+
 
 def main():
     quick_passwords.use()

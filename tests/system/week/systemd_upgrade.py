@@ -43,7 +43,7 @@ def arrives(text):
 def upgrade(host):
     manual = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "upgrade.md").read_text(encoding="utf-8")
     commands = "".join(block.command for step in procedures_of(manual)["upgrade"] for block in step.blocks)
-    lines = re.findall(r"^ssh %s (.*)" % ("10.0.0.1" if host in MEMBERS else "web1"), commands, re.M)
+    lines = re.findall(r"^ssh (?:-n )?%s (.*)" % ("10.0.0.1" if host in MEMBERS else "web1"), commands, re.M)
     assert lines
     for line in lines:
         sh("ssh %s %s" % (host, line))
