@@ -24,6 +24,25 @@ static enum exit_status refuse(struct buf *why)
     return EXIT_ARGUMENTS;
 }
 
+/* The refusals show no "exported" line, because whoever adds one can lose all other keys. */
+static bool may_delete(const struct tree_input *in, struct buf *why)
+{
+    if (in->exported_count == 0) {
+        buf_lit(why, "--delete needs the complete output of copse export, but this input may be "
+                     "cut off or filtered. Export again, or leave out --delete");
+        return false;
+    }
+    if (in->vacant_dir.len == 0 || in->outside_key.len == 0)
+        return true;
+    buf_lit(why, "--delete would empty ");
+    preview_text(why, in->vacant_dir);
+    buf_lit(why, ": the input was exported from there, but its keys lie elsewhere, such as ");
+    preview_text(why, in->outside_key);
+    buf_lit(why, ". Leave out --delete, or use copse cp -r to copy a directory, and copse mv to "
+                 "move it");
+    return false;
+}
+
 static enum exit_status read_input(struct tree_input *in, const struct opts *o)
 {
     const char *name = o->args_count > 0 ? o->args[0] : "-";
@@ -46,12 +65,11 @@ static enum exit_status read_input(struct tree_input *in, const struct opts *o)
 
     if (is_file)
         close(fd);
-    if (rc == 0 && opts_flag(o, "delete") && in->exported_count == 0) {
-        buf_lit(&why, "--delete needs the complete output of copse export, which ends with a line "
-                      "such as {\"exported\":\"/\"}");
-        rc = -EINVAL;
-    }
-    return rc == 0 ? EXIT_FINE : refuse(&why);
+    if (rc != 0 || (opts_flag(o, "delete") && !may_delete(in, &why)))
+        return refuse(&why);
+    if (in->count + in->expired + in->exported_count == 0)
+        fputs("Warning: the input is empty, so there is nothing to import\n", stderr);
+    return EXIT_FINE;
 }
 
 /* Compares with what the server has in DIR. Sets `index` to the server's, if it tells it. */

@@ -257,6 +257,36 @@ static int check_pairs(const struct tree_input *in, struct buf *why)
     return 0;
 }
 
+static bool has_key_below(const struct tree_input *in, struct span dir)
+{
+    for (size_t i = 0; i < in->count; i++) {
+        if (key_path_is_below(tree_entry_key(&in->entries[i]), dir))
+            return true;
+    }
+    return false;
+}
+
+static bool is_in_exported(const struct tree_input *in, struct span key)
+{
+    for (size_t i = 0; i < in->exported_count; i++) {
+        if (key_path_is_within(key, in->exported[i]))
+            return true;
+    }
+    return false;
+}
+
+static void find_signs_of_renaming(struct tree_input *in)
+{
+    for (size_t i = 0; i < in->exported_count && in->vacant_dir.len == 0; i++) {
+        if (!has_key_below(in, in->exported[i]))
+            in->vacant_dir = in->exported[i];
+    }
+    for (size_t i = 0; i < in->count && in->outside_key.len == 0; i++) {
+        if (!is_in_exported(in, tree_entry_key(&in->entries[i])))
+            in->outside_key = tree_entry_key(&in->entries[i]);
+    }
+}
+
 /* Sets dir_expires_ns of all entries, and drops those that have expired. */
 static void apply_expirations(struct tree_input *in, int64_t now_ns)
 {
@@ -299,9 +329,11 @@ int tree_input_read(struct tree_input *in, int fd, int64_t now_ns, struct buf *w
         return rc;
     tree_input_sort(in);
     rc = check_pairs(in, why);
-    if (rc == 0)
-        apply_expirations(in, now_ns);
-    return rc;
+    if (rc != 0)
+        return rc;
+    find_signs_of_renaming(in);
+    apply_expirations(in, now_ns);
+    return 0;
 }
 
 void tree_input_fini(struct tree_input *in)

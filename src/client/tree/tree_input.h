@@ -25,6 +25,10 @@ struct tree_input {
     uint64_t expired;      /* entries whose time is over, which are left out */
     struct span *exported; /* directories that are complete */
     size_t exported_count;
+    /* The signs of an export whose keys were renamed: a complete directory that holds none of the
+     * keys, and a key outside all complete directories. Each is empty if there is none. Expired
+     * keys count too. */
+    struct span vacant_dir, outside_key;
     struct text_store texts;
 };
 

@@ -277,8 +277,28 @@ def test_bad_input_changes_nothing():
                 (("--delete",), good, "--delete needs the complete output of copse export"),
                 (("/no/such/file",), "", "open /no/such/file: No such file or directory")):
             _, messages = client(b, "import", *words, text=text, status=1)
-            assert message in messages and messages.endswith("; nothing was written\n"), messages
+            assert message in messages and messages.endswith("; nothing was written\n") and '"exported"' not in messages, messages
+        for empty in "", " \n", "[]":
+            assert client(b, "import", text=empty)[1].startswith("Warning: the input is empty")
         assert b.index() == before
+
+
+def test_renamed_keys_do_not_empty_their_source():
+    with Member() as m:
+        put(m, "/qa", dir="true", ttl=9000)
+        for key in "/qa/host", "/other/host", "/motd":
+            put(m, key, value="1")
+        text, before = exported(m, "/qa", "/other", "/motd"), m.index()
+        for old, new in ('"key":"/qa', '"key":"/qa2'), ("/qa/", "/dev/"):  # the second leaves the line of /qa itself
+            refusal = client(m, "import", "--delete", text=text.replace(old, new), status=1)[1]
+            assert "would empty /qa:" in refusal and "copse mv" in refusal, refusal
+        assert client(m, "import", "--delete", text=text)[1] == "" and m.index() == before
+        client(m, "import", text=text.replace("/qa/", "/dev/"))
+        client(m, "import", "--delete", text=text.replace("/qa", "/test"))
+        assert [m.get(top + "/host") for top in ("/qa", "/dev", "/test")] == ["1"] * 3
+        expired = '{"key":"/dev/host","value":"1","expiration":"2001-01-01T00:00:00Z"} {"exported":"/dev"} {"key":"/motd","value":"1"}'
+        for top, text in ("/dev", expired), ("/test", '{"key":"/test","dir":true} {"exported":"/test"}'):
+            assert client(m, "import", "--delete", text=text)[1] == "" and m.get(top + "/host") is None
 
 
 def test_delete_stays_within():
