@@ -1,13 +1,11 @@
 /* export: directories of a server as lines of tree_line.h. */
 #include "base/mem.h"
 #include "base/progress_line.h"
-#include "base/proto/url.h"
-#include "base/proto/v2.h"
 #include "cli/copy/commands.h"
 #include "client/common/fetch_tree.h"
 #include "client/common/preview.h"
-#include "client/common/reply.h"
 #include "client/common/when.h"
+#include "client/lease/leased_keys.h"
 #include "client/tree/key_path.h"
 #include "client/tree/listing.h"
 #include "client/tree/tree_line.h"
@@ -20,11 +18,9 @@
 
 struct exporter {
     struct session *session;
-    json_t *lease_ttls; /* the seconds of each key that has a lease, by lease_name */
-    struct buf name;
+    struct leased_keys leased;
     struct buf at;     /* --at; empty: now */
     bool hidden;       /* --hidden */
-    bool is_copse;     /* the server is not etcd, so it may know what is hidden */
     uint64_t left_out; /* hidden keys */
     struct buf first_left_out;
     struct buf out;
@@ -32,47 +28,6 @@ struct exporter {
     struct progress_line progress;
     bool shows_progress; /* not between lines on a terminal */
 };
-
-/* ---- leases ---- */
-
-/* Keys may contain NUL, and the names in a JSON object may not. Valid until the next call. */
-static const char *lease_name(struct exporter *x, struct span key)
-{
-    buf_clear(&x->name);
-    url_escape_path(&x->name, key);
-    return buf_cstr(&x->name);
-}
-
-static void note_lease(struct exporter *x, const json_t *key, const json_t *lease)
-{
-    struct span text = span_make(json_string_value(key), json_string_length(key));
-
-    json_object_set(x->lease_ttls, lease_name(x, text), json_object_get(lease, "ttl"));
-}
-
-static int fetch_leases(struct exporter *x, struct fail *f)
-{
-    const struct client_request r = {.method = "GET", .path = SPAN("/v2/leases")};
-    struct http_reply reply = {0};
-    json_t *root = NULL, *lease, *key;
-    size_t i, k;
-    int rc = client_do(&x->session->client, &r, &reply, f);
-    /* The server is too old for leases, or another member is. */
-    bool has_none =
-        reply.status == 404 || (reply.status == 503 && reply_code(&reply) == V2_NOT_SUPPORTED);
-
-    x->is_copse = reply.status != 404;
-    if (rc == 0 && !has_none)
-        rc = reply.status == 200 ? reply_json(&reply, &root, f) : reply_unexpected(&reply, f);
-    json_array_foreach(json_object_get(root, "leases"), i, lease)
-    {
-        note_lease(x, json_object_get(lease, "key"), lease);
-        json_array_foreach(json_object_get(lease, "keys"), k, key) note_lease(x, key, lease);
-    }
-    json_decref(root);
-    http_reply_fini(&reply);
-    return rc;
-}
 
 /* ---- lines ---- */
 
@@ -85,7 +40,7 @@ static void write_out(struct exporter *x)
 
 static void add_node(struct exporter *x, const struct listing_node *n)
 {
-    uint64_t ttl_s = node_number(x->lease_ttls, lease_name(x, n->key));
+    const struct leased_key *leased = leased_keys_within(&x->leased, n->key);
     struct tree_line l;
 
     if (!tree_line_of_node(n, &l))
@@ -94,8 +49,8 @@ static void add_node(struct exporter *x, const struct listing_node *n)
         progress_line_clear(&x->progress);
         fprintf(stderr, "left out, not UTF-8: %.*s\n", (int)n->key.len, n->key.ptr);
     } else {
-        if (ttl_s > 0)
-            l.life = (struct lifetime){.kind = LIFE_FOR, .time = (int64_t)ttl_s};
+        if (leased != NULL && span_eq(leased->key, n->key))
+            l.life = (struct lifetime){.kind = LIFE_FOR, .time = (int64_t)leased->ttl_s};
         x->lines++;
     }
     tree_line_write(&x->out, &l);
@@ -234,14 +189,15 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
         status = when_check_index(x->session, o, "at", buf_cstr(&dirs[i]));
     progress_line_begin(&x->progress, "export");
     x->shows_progress = isatty(STDOUT_FILENO) == 0;
-    if (status == EXIT_FINE && fetch_leases(x, &f) != 0)
+    if (status == EXIT_FINE && leased_keys_fetch(&x->session->client, &x->leased, &f) != 0)
         status = session_fail(&f, EXIT_SERVER);
     for (size_t i = 0; i < count && status == EXIT_FINE; i++)
         status = export_dir(x, buf_as_span(&dirs[i]));
     progress_line_clear(&x->progress);
 
+    /* A server without leases cannot list hidden keys either. */
     bool counts =
-        status == EXIT_FINE && !x->hidden && x->is_copse && !session_is_etcdctl(x->session);
+        status == EXIT_FINE && !x->hidden && !x->leased.lacks_route && !session_is_etcdctl(x->session);
 
     for (size_t i = 0; counts && i < count; i++)
         count_left_out(x, dirs, count, i);
@@ -253,8 +209,7 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
 
 enum exit_status export_run(struct session *s, const struct opts *o)
 {
-    struct exporter x = {
-        .session = s, .lease_ttls = json_object(), .hidden = opts_flag(o, "hidden")};
+    struct exporter x = {.session = s, .hidden = opts_flag(o, "hidden")};
     size_t count = o->args_count > 0 ? o->args_count : 1;
     struct buf *dirs = mem_zalloc(count * sizeof(*dirs));
     enum exit_status status = EXIT_ARGUMENTS;
@@ -264,8 +219,7 @@ enum exit_status export_run(struct session *s, const struct opts *o)
     for (size_t i = 0; i < count; i++)
         buf_fini(&dirs[i]);
     mem_free(dirs);
-    json_decref(x.lease_ttls);
-    buf_fini(&x.name);
+    leased_keys_fini(&x.leased);
     buf_fini(&x.at);
     buf_fini(&x.first_left_out);
     buf_fini(&x.out);

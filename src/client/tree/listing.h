@@ -37,3 +37,9 @@ bool listing_begin(struct listing *l, struct span body);
 /* The next node, valid until the next call; false when there is none. */
 bool listing_next(struct listing *l, struct listing_node *out);
 void listing_fini(struct listing *l);
+
+/* The seconds that N has left, rounded up; 0 only if it does not expire. */
+static inline uint64_t listing_ttl_s(const struct listing_node *n)
+{
+    return n->has_expiration && n->ttl_s == 0 ? 1 : n->ttl_s;
+}

@@ -3,7 +3,8 @@
  *     SOURCE ─► document ─► source_tree ─┬─► plan ─► POST /v2/txn, if the tree is still the same
  *     server ─► fetch_tree ──────────────┘
  *
- * With --dry-run the plan goes to dry_run.h instead. With --canary, canary_run.h tries it first. */
+ * With --dry-run the plan goes to client/common/dry_run.h instead. With --canary, canary_run.h
+ * tries it first. */
 #pragma once
 
 #include "client/common/command.h"

@@ -1,16 +1,14 @@
 #include "deliver/push/plan.h"
 
-#include "base/base64.h"
-#include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "client/common/key_request.h"
 #include "client/common/preview.h"
+#include "client/common/transaction.h"
 #include "client/program/shell.h"
 #include "client/tree/key_path.h"
 #include "deliver/document/read.h"
 
-#define OPERATIONS_MAX 4096 /* that servers take in one transaction */
 #define USE_RAW        "--format raw stores the file as one value"
 
 struct planner {
@@ -240,41 +238,11 @@ static void advise_on_size(struct planner *p)
 
 /* ---- planning ---- */
 
-static json_t *add_operation(struct planner *p, const char *action, struct span key)
-{
-    json_t *operation = json_pack("{s:s, s:s%}", "action", action, "key", key.ptr, key.len);
-
-    CP_ASSERT(json_array_append_new(p->operations, operation) == 0);
-    return operation;
-}
-
-static void set_field(json_t *operation, const char *name, json_t *value)
-{
-    CP_ASSERT(json_object_set_new(operation, name, value) == 0);
-}
-
-/* A NUL is valid UTF-8, but takes six bytes in JSON. */
-void push_set_text(json_t *object, const char *name, struct span text)
-{
-    if (jsonw_is_utf8(text) && memchr(text.ptr, '\0', text.len) == NULL) {
-        set_field(object, name, json_stringn_nocheck(text.ptr, text.len));
-        return;
-    }
-
-    struct buf name64 = {0}, text64 = {0};
-
-    buf_printf(&name64, "%s64", name);
-    base64_encode(&text64, text);
-    set_field(object, buf_cstr(&name64), json_stringn_nocheck(text64.ptr, text64.len));
-    buf_fini(&name64);
-    buf_fini(&text64);
-}
-
-static void add_change(struct push_plan *plan, struct push_change change)
+static void add_change(struct push_plan *plan, struct dry_run_change change)
 {
     plan->changes = mem_grow(plan->changes, plan->changes_count, sizeof(change));
     plan->changes[plan->changes_count++] = change;
-    if (change.kind == PUSH_DELETE)
+    if (change.kind == DRY_RUN_DELETE)
         plan->counts.deleted++;
     else
         plan->counts.written++;
@@ -314,15 +282,13 @@ static void take_entry(struct planner *p, const struct listing_node *old)
         p->executable = key;
     if (old == NULL && p->private_key.len == 0 && has_private_key(value))
         p->private_key = key;
-    if (is_dir)
-        set_field(add_operation(p, "set", key), "dir", json_true());
-    else
-        push_set_text(add_operation(p, "set", key), "value", value);
-    add_change(p->plan, (struct push_change){.kind = old != NULL ? PUSH_UPDATE : PUSH_CREATE,
+    transaction_add_set(p->operations, key, is_dir ? NULL : &value, 0);
+    add_change(p->plan, (struct dry_run_change){.kind = old != NULL ? DRY_RUN_UPDATE : DRY_RUN_CREATE,
                                              .is_dir = is_dir,
                                              .key = key,
                                              .before = old != NULL ? old->value : SPAN(""),
-                                             .after = value});
+                                             .after = value,
+                                             .ttl_before_s = old != NULL ? listing_ttl_s(old) : 0});
 }
 
 /* A submodule that is not checked out, or a volume that is not mounted, is an empty directory. */
@@ -342,11 +308,7 @@ static bool delete_node(struct planner *p)
 
     if (top->damaged_key)
         return refuse(p, top->key, "has a name that is not UTF-8; delete it with copse rm first");
-
-    json_t *operation = add_operation(p, "delete", top->key);
-
-    if (top->dir)
-        set_field(operation, "recursive", json_true());
+    transaction_add_delete(p->operations, top->key, top->dir);
     do {
         const struct listing_node *n = &nodes[p->at];
 
@@ -354,7 +316,7 @@ static bool delete_node(struct planner *p)
             warn_of_empty_directory(p, n->key);
         if (!n->dir || n->empty)
             add_change(p->plan,
-                       (struct push_change){.kind = PUSH_DELETE, .is_dir = n->dir, .key = n->key});
+                       (struct dry_run_change){.kind = DRY_RUN_DELETE, .is_dir = n->dir, .key = n->key});
     } while (++p->at < p->present->count && key_path_is_below(nodes[p->at].key, top->key));
     return true;
 }
@@ -403,22 +365,6 @@ static bool compare(struct planner *p)
     return true;
 }
 
-static bool check_size(struct planner *p)
-{
-    struct push_plan *plan = p->plan;
-    size_t operations = json_array_size(p->operations);
-    size_t bytes = json_dumpb(plan->transaction, NULL, 0, JSON_COMPACT);
-
-    if (operations <= OPERATIONS_MAX && bytes <= LIMIT_FORM_BYTES)
-        return true;
-    buf_printf(
-        &plan->error,
-        "the push is too large: %zu change%s in %zu bytes; the limit is %d changes and %d bytes",
-        operations, operations == 1 ? "" : "s", bytes, OPERATIONS_MAX, LIMIT_FORM_BYTES);
-    advise_on_size(p);
-    return false;
-}
-
 bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
                     const struct fetched_tree *present, const struct push_rules *rules)
 {
@@ -429,7 +375,7 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
                         .entry = wanted->entries,
                         .entries_end = wanted->entries + wanted->count,
                         .present = present};
-    struct span key = push_key(wanted), message = rules->message;
+    struct span key = push_key(wanted);
     bool good = true;
 
     *plan = (struct push_plan){0};
@@ -446,13 +392,11 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
                       "has none of the names of the source, so --delete would empty the store; "
                       "name another key, or remove the old keys with copse rm -r");
     if (good && json_array_size(p.operations) > 0) {
-        plan->transaction =
-            json_pack("{s:[{s:s%, s:I}], s:O}", "if", "key", key.ptr, key.len, "treeIndex",
-                      (json_int_t)present->index, "then", p.operations);
-        CP_ASSERT(plan->transaction != NULL);
-        if (message.len > 0)
-            set_field(plan->transaction, "message", json_stringn(message.ptr, message.len));
-        good = check_size(&p);
+        plan->transaction = transaction_new(p.operations, rules->message);
+        transaction_require_tree(plan->transaction, key, present->index);
+        good = transaction_fits(plan->transaction, "push", &plan->error);
+        if (!good)
+            advise_on_size(&p);
     }
     json_decref(p.operations);
     return good;

@@ -2,6 +2,7 @@
  * same order, so one pass over them finds all differences. No input or output. */
 #pragma once
 
+#include "client/common/dry_run.h"
 #include "client/common/fetch_tree.h"
 #include "client/tree/tree_input.h"
 #include "deliver/files/exclude.h"
@@ -12,17 +13,11 @@ struct push_counts {
     size_t written, deleted, unchanged; /* values, and empty directories */
 };
 
-/* The spans are borrowed from the two trees. */
-struct push_change {
-    enum { PUSH_CREATE, PUSH_UPDATE, PUSH_DELETE } kind;
-    bool is_dir; /* an empty one */
-    struct span key, before, after;
-};
-
 struct push_plan {
     json_t *transaction; /* the body for /v2/txn; NULL if nothing differs */
     struct push_counts counts;
-    struct push_change *changes; /* what `written` and `deleted` count, in the order of the keys */
+    /* What `written` and `deleted` count, in the order of the keys. It borrows from both trees. */
+    struct dry_run_change *changes;
     size_t changes_count;
     struct buf warnings; /* lines */
     struct buf error;
@@ -47,5 +42,3 @@ void push_plan_fini(struct push_plan *plan);
 
 /* The key that `wanted` is pushed to. */
 struct span push_key(const struct tree_input *wanted);
-/* Sets the field `name` of `object`; or `name`64, in base64, if `text` is binary. */
-void push_set_text(json_t *object, const char *name, struct span text);

@@ -4,7 +4,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/v2.h"
-#include "client/common/key_request.h"
+#include "client/common/history_rules.h"
 #include "client/common/message.h"
 #include "client/common/preview.h"
 #include "client/common/print.h"
@@ -15,7 +15,7 @@
 #include "deliver/checkout/source_tree.h"
 #include "deliver/push/canary_run.h"
 #include "deliver/push/commands.h"
-#include "deliver/push/dry_run.h"
+#include "deliver/push/plan.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -71,14 +71,10 @@ static void judge_refusal(struct push *p, const struct http_reply *reply)
         }
         return;
     }
+    if (transaction_explain_too_old(p->session, f))
+        return;
     if (f->code == V2_TEST_FAILED) {
         judge_mismatch(p);
-    } else if (f->code == V2_INVALID_FIELD && f->cause == FAIL_TOO_OLD) {
-        fail_clear(f);
-        buf_printf(&f->text, "the member at %s is too old for push; upgrade it",
-                   c->endpoints.items[c->pinned].text);
-    } else if (f->code == V2_NOT_SUPPORTED) {
-        buf_lit(&f->text, "; that member is too old for push, or cannot be reached");
     } else if (f->cause == FAIL_BUSY_MEMORY) {
         p->retry = RETRY_NEVER; /* it is no outage, and the client has already retried */
     } else if (fail_may_have_changed(f) || fail_is_unanswered(f) || reply->status == 503) {
@@ -106,11 +102,7 @@ static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
     int rc = transaction_send(p->session, plan->transaction, &reply, &p->fail);
 
     if (rc == 0)
-        rc = reply_check(&reply, &p->fail);
-    if (rc == 0 && !num_u64(buf_as_span(&reply.etcd_index), &p->change)) {
-        rc = reply_invalid_json(&p->fail);
-        p->fail.stage = FAIL_SENT;
-    }
+        rc = transaction_check(&reply, &p->change, &p->fail);
     if (rc != 0)
         judge_refusal(p, &reply);
     else if (p->rules.message.len > 0 && p->commit.len == 0)
@@ -141,19 +133,12 @@ static json_t *result_as_json(const struct push *p)
 
 static void show_plan(struct push *p, const struct push_plan *plan)
 {
-    enum dry_run_values values = opts_flag(p->options, "keys") ? DRY_RUN_KEYS
-                                 : isatty(STDOUT_FILENO)       ? DRY_RUN_DIFFS
-                                                               : DRY_RUN_SHORT;
+    enum dry_run_values values = opts_flag(p->options, "keys") ? DRY_RUN_KEYS : dry_run_usual_values();
 
-    if (session_wants_json(p->session)) {
-        json_t *result = result_as_json(p);
-
-        CP_ASSERT(json_object_set_new(result, "changes", dry_run_json(plan, values)) == 0);
-        print_json(result);
-        json_decref(result);
-    } else {
-        dry_run_print(plan, values);
-    }
+    if (session_wants_json(p->session))
+        dry_run_print_json(result_as_json(p), plan->changes, plan->changes_count, values);
+    else
+        dry_run_print(plan->changes, plan->changes_count, values);
 }
 
 static enum exit_status carry_out(struct push *p, const struct push_plan *plan, uint64_t index)
@@ -217,24 +202,16 @@ static enum exit_status attempt(struct push *p)
 /* Says nothing if the server cannot tell. */
 static void suggest_history(const struct push *p)
 {
-    struct key_request request = {.method = "GET", .route = "/v2/history", .key = p->source.key};
-    struct http_reply reply = {0};
     struct buf key = {0};
     struct fail f = {0};
-    json_t *root = NULL;
+    json_t *rules = json_array();
 
     shell_word(&key, push_key(&p->wanted));
-    pair_number(&request.query, "limit", 1);
-    if (key_request_exchange(p->session, &request, &reply, &f) == 0 &&
-        reply_json(&reply, &root, &f) == 0 &&
-        (reply.status == 200 || node_number(root, "errorCode") == V2_NO_HISTORY) &&
-        json_array_size(json_object_get(root, "rules")) == 0)
+    if (history_rules_fetch(p->session, p->source.key, rules, &f) == 0 && json_array_size(rules) == 0)
         fprintf(stderr, "To be able to undo later pushes: %s history --keep 90d %s\n",
                 p->session->program, buf_cstr(&key));
-    json_decref(root);
-    http_reply_fini(&reply);
+    json_decref(rules);
     fail_fini(&f);
-    key_request_fini(&request);
     buf_fini(&key);
 }
 
@@ -263,17 +240,7 @@ static void report_success(const struct push *p)
 
 static enum exit_status report_failure(struct push *p, enum exit_status status)
 {
-    struct buf *text = &p->fail.text;
-
-    while (text->len > 0 && text->ptr[text->len - 1] == '\n')
-        text->len--;
-    buf_clear(&p->fail.detail); /* it repeats the text, and would hide the outcome */
-    buf_printf(text, p->may_be_written
-                         ? "; the outcome is unknown: all or nothing was written. Push again"
-                         : "; nothing was written");
-    if (status == EXIT_ARGUMENTS && !p->may_be_written)
-        return session_fail_bare(&p->fail);
-    return session_fail(&p->fail, p->may_be_written ? EXIT_SERVER : status);
+    return transaction_fail(&p->fail, status, p->may_be_written ? "Push again" : NULL);
 }
 
 static enum exit_status push_with_retries(struct push *p)

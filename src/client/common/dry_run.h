@@ -1,0 +1,29 @@
+/* --dry-run: shows the changes that push or import would make. */
+#pragma once
+
+#include "base/span.h"
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct dry_run_change {
+    enum { DRY_RUN_CREATE, DRY_RUN_UPDATE, DRY_RUN_DELETE } kind;
+    bool is_dir;
+    struct span key, before, after;
+    uint64_t ttl_before_s, ttl_after_s; /* 0 means none; they are shown only if they differ */
+};
+
+enum dry_run_values {
+    DRY_RUN_KEYS,  /* no values, which may be secret */
+    DRY_RUN_SHORT, /* one line for each key */
+    DRY_RUN_DIFFS, /* texts of several lines also get the lines that differ */
+};
+
+/* Returns DRY_RUN_DIFFS if standard output is a terminal, and otherwise DRY_RUN_SHORT. */
+enum dry_run_values dry_run_usual_values(void);
+void dry_run_print(const struct dry_run_change *changes, size_t count, enum dry_run_values values);
+/* Adds the field "changes" to `summary`, prints it, and releases it. The field has an object for
+ * each change, such as {"action":"update","key":"/web/port","value":"81","prevValue":"80"}. */
+void dry_run_print_json(json_t *summary, const struct dry_run_change *changes, size_t count,
+                        enum dry_run_values values);
