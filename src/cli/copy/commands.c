@@ -10,6 +10,7 @@ static const struct opt_def import_defs[] = {
     {.name = "delete",
      .kind = OPT_BOOL,
      .text = "in the exported directories, also delete keys that are not in the input"},
+    {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
 };
 
 const struct ctl_command copy_commands[] = {
@@ -22,6 +23,6 @@ const struct ctl_command copy_commands[] = {
      "   writes the keys that differ. It can be repeated. A JSON list of such lines and\n"
      "   a saved recursive GET are also accepted.",
      DEFS(import_defs), .takes = 1, .run = import_run, .is_no_transaction = true,
-     .examples = {"import app.jsonl"}},
+     .examples = {"import --delete --dry-run app.jsonl", "import app.jsonl"}},
     {0},
 };

@@ -4,6 +4,7 @@
 #include "base/num.h"
 #include "base/proto/v2.h"
 #include "cli/copy/commands.h"
+#include "cli/copy/import_preview.h"
 #include "cli/copy/import_send.h"
 #include "client/common/fetch_tree.h"
 #include "client/common/preview.h"
@@ -72,9 +73,10 @@ static enum exit_status read_input(struct tree_input *in, const struct opts *o)
     return EXIT_FINE;
 }
 
-/* Compares with what the server has in DIR. Sets `index` to the server's, if it tells it. */
+/* Compares with what the server has in DIR. Sets `index` to the server's, if it tells it. Adds
+ * the nodes to `present`, unless that is NULL. */
 static enum exit_status compare(struct session *s, struct import_plan *p, struct span dir,
-                                uint64_t *index)
+                                struct fetched_tree *present, uint64_t *index)
 {
     struct http_reply reply = {0}, raw = {0};
     struct fail f = {0};
@@ -93,6 +95,9 @@ static enum exit_status compare(struct session *s, struct import_plan *p, struct
             }
             if (import_plan_node(p, &node, &why) != 0)
                 status = refuse(&why);
+            node.damaged_value = false; /* a preview shows what etcd has made of it */
+            if (present != NULL && !node.damaged_key)
+                fetched_tree_add(present, &node);
         }
     } else if (f.code != V2_KEY_NOT_FOUND) {
         status = session_fail(&f, EXIT_SERVER);
@@ -106,14 +111,15 @@ static enum exit_status compare(struct session *s, struct import_plan *p, struct
     return status;
 }
 
-static enum exit_status make_plan(struct session *s, struct import_plan *p, uint64_t *index)
+static enum exit_status make_plan(struct session *s, struct import_plan *p,
+                                  struct fetched_tree *present, uint64_t *index)
 {
     struct span *dirs = NULL;
     size_t count = import_plan_listings(p, &dirs);
     enum exit_status status = EXIT_FINE;
 
     for (size_t i = 0; i < count && status == EXIT_FINE; i++)
-        status = compare(s, p, dirs[i], index);
+        status = compare(s, p, dirs[i], present, index);
     mem_free(dirs);
     import_plan_end(p);
     return status;
@@ -195,19 +201,27 @@ enum exit_status import_run(struct session *s, const struct opts *o)
 {
     struct tree_input in = {0};
     struct import_plan plan;
+    struct fetched_tree present = {0};
     uint64_t index = 0;
-    enum exit_status status = read_input(&in, o);
+    bool is_dry_run = opts_flag(o, "dry-run");
+    enum exit_status status = is_dry_run ? session_check_output(s) : EXIT_FINE;
 
+    if (status == EXIT_FINE)
+        status = read_input(&in, o);
     import_plan_begin(&plan, &in, opts_flag(o, "delete"));
     if (status == EXIT_FINE)
         status = fetch_tree_open(s);
     if (status == EXIT_FINE)
-        status = make_plan(s, &plan, &index);
+        status = make_plan(s, &plan, is_dry_run ? &present : NULL, &index);
     if (status == EXIT_FINE) {
         note_omitted(&in, &plan.notes);
         fprintf(stderr, "%s", buf_cstr(&plan.notes));
-        status = send(s, &plan, index);
+        if (is_dry_run)
+            import_preview_print(&plan, &present, session_wants_json(s));
+        else
+            status = send(s, &plan, index);
     }
+    fetched_tree_fini(&present);
     import_plan_fini(&plan);
     tree_input_fini(&in);
     return status;

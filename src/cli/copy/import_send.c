@@ -44,33 +44,22 @@ struct sender {
 
 /* ---- a request ---- */
 
-static uint64_t ttl_s(int64_t expires_ns)
-{
-    int64_t left_ns = expires_ns - clock_wall_ns(&clock_system);
-
-    return left_ns > 0 ? (uint64_t)((left_ns + NS_PER_S - 1) / NS_PER_S) : 1;
-}
-
-static bool is_deletion(const struct plan_step *s)
-{
-    return s->action == PLAN_DELETE_FILE || s->action == PLAN_DELETE_DIR;
-}
-
 /* Adds all parameters but the value. */
 static void add_pairs(const struct plan_step *s, struct buf *pairs)
 {
+    uint64_t ttl_s = plan_step_ttl_s(s, clock_wall_ns(&clock_system));
+
     if (s->action == PLAN_REFRESH)
         pair_bool(pairs, "refresh", true);
     if (s->action == PLAN_REFRESH || s->action == PLAN_SET_DIR_TIME)
         pair_bool(pairs, "prevExist", true);
-    if (s->action == PLAN_MAKE_DIR || s->action == PLAN_SET_DIR_TIME ||
-        s->action == PLAN_DELETE_DIR)
+    if (plan_step_is_for_dir(s))
         pair_bool(pairs, "dir", true);
     if (s->action == PLAN_DELETE_FILE)
         pair_number(pairs, "prevIndex", s->modified);
-    if (s->entry != NULL && s->entry->expires_ns != NEVER_EXPIRES)
-        pair_number(pairs, "ttl", ttl_s(s->entry->expires_ns));
-    if (!is_deletion(s))
+    if (ttl_s > 0)
+        pair_number(pairs, "ttl", ttl_s);
+    if (!plan_step_is_deletion(s))
         pair_bool(pairs, "noValueOnSuccess", true);
 }
 
@@ -98,10 +87,10 @@ static void begin(struct sender *s, struct plan_step *step)
     struct buf path = {0}, query = {0}, *body = &exchange->body;
 
     buf_clear(body);
-    add_pairs(step, is_deletion(step) ? &query : body);
+    add_pairs(step, plan_step_is_deletion(step) ? &query : body);
     if (step->action == PLAN_SET)
         pair_value(body, tree_entry_value(step->entry));
-    if (is_deletion(step)) {
+    if (plan_step_is_deletion(step)) {
         r = (struct client_request){.method = "DELETE", .query = buf_cstr(&query)};
     } else if (body->len > LIMIT_FORM_BYTES) {
         add_pairs(step, &query);
@@ -122,10 +111,8 @@ static void begin(struct sender *s, struct plan_step *step)
 
 /* ---- its response ---- */
 
-static void count(struct sender *s, const struct plan_step *step)
+void import_counts_add(struct import_counts *n, const struct plan_step *step)
 {
-    struct import_counts *n = s->counts;
-
     if (step->action == PLAN_SET || step->action == PLAN_MAKE_DIR)
         n->written++;
     else if (step->action == PLAN_REFRESH || step->action == PLAN_SET_DIR_TIME)
@@ -255,7 +242,7 @@ static void finish(struct sender *s, struct http_exchange *exchange)
     struct plan_step *step = exchange->user;
 
     if (exchange->rc == 0 && (exchange->reply.status == 200 || exchange->reply.status == 201)) {
-        count(s, step);
+        import_counts_add(s->counts, step);
     } else if (exchange->rc != 0) {
         fail_with(s, step, exchange->rc, &exchange->fail);
     } else if (refusal_is_own_503(&exchange->reply) && slow_down(s, &exchange->reply)) {
@@ -330,7 +317,7 @@ static void add_operation(const struct plan_step *step, struct buf *body, struct
     buf_lit(body, ",\"action\":\"set\",\"value\":");
     jsonw_text(body, tree_entry_value(step->entry));
     if (step->entry->expires_ns != NEVER_EXPIRES)
-        buf_printf(body, ",\"ttl\":%" PRIu64, ttl_s(step->entry->expires_ns));
+        buf_printf(body, ",\"ttl\":%" PRIu64, plan_step_ttl_s(step, clock_wall_ns(&clock_system)));
     buf_char(body, '}');
 }
 
@@ -368,7 +355,7 @@ static bool finish_batch(struct sender *s, struct http_exchange *exchange)
 
     for (size_t i = 0; status == 200 && i < batch->count; i++) {
         batch->steps[i]->done = true;
-        count(s, batch->steps[i]);
+        import_counts_add(s->counts, batch->steps[i]);
         s->done++;
     }
     if (exchange->rc != 0 && fail_may_have_changed(&exchange->fail)) {

@@ -11,6 +11,8 @@ struct import_counts {
     uint64_t lines;                       /* that are done */
 };
 
+void import_counts_add(struct import_counts *n, const struct plan_step *step);
+
 /* 0; or an error with F set, whose text begins with the line or key. Keys that could not be
  * deleted, and directories whose TTL was refused, are named on standard error, and are no error. */
 int import_send(struct client *c, struct import_plan *p, struct import_counts *counts,

@@ -139,6 +139,16 @@ size_t import_plan_listings(const struct import_plan *p, struct span **out)
 
 /* ---- steps ---- */
 
+uint64_t plan_step_ttl_s(const struct plan_step *s, int64_t now_ns)
+{
+    if (s->entry == NULL || s->entry->expires_ns == NEVER_EXPIRES)
+        return 0;
+
+    int64_t left_ns = s->entry->expires_ns - now_ns;
+
+    return left_ns > 0 ? (uint64_t)((left_ns + NS_PER_S - 1) / NS_PER_S) : 1;
+}
+
 static struct plan_step *add_step(struct import_plan *p, enum plan_list_name name,
                                   enum plan_action action)
 {
@@ -246,7 +256,7 @@ static int delete_blocking(struct import_plan *p, const struct listing_node *n,
     return 0;
 }
 
-static bool is_same_time(const struct tree_entry *e, const struct listing_node *n)
+bool import_plan_is_same_time(const struct tree_entry *e, const struct listing_node *n)
 {
     if (!n->has_expiration || e->expires_ns == NEVER_EXPIRES)
         return !n->has_expiration && e->expires_ns == NEVER_EXPIRES;
@@ -264,7 +274,7 @@ static void compare(struct import_plan *p, const struct listing_node *n, const s
 
     if (!same_value)
         add_entry(p, e, PLAN_SET);
-    else if (is_same_time(e, n))
+    else if (import_plan_is_same_time(e, n))
         p->unchanged++;
     else if (n->dir)
         add_entry(p, e, PLAN_SET_DIR_TIME);

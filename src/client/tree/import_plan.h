@@ -67,7 +67,23 @@ int import_plan_node(struct import_plan *p, const struct listing_node *n,
 void import_plan_end(struct import_plan *p);
 void import_plan_fini(struct import_plan *p);
 
+/* Whether both expire at about the same time, or neither does. */
+bool import_plan_is_same_time(const struct tree_entry *e, const struct listing_node *n);
+/* The TTL that the step gives its key at NOW_NS of the wall clock, rounded up; 0: none. */
+uint64_t plan_step_ttl_s(const struct plan_step *s, int64_t now_ns);
+
 static inline struct span plan_step_key(const struct plan_step *s)
 {
     return s->entry != NULL ? tree_entry_key(s->entry) : (struct span){s->key, s->key_bytes};
+}
+
+static inline bool plan_step_is_deletion(const struct plan_step *s)
+{
+    return s->action == PLAN_DELETE_FILE || s->action == PLAN_DELETE_DIR;
+}
+
+static inline bool plan_step_is_for_dir(const struct plan_step *s)
+{
+    return s->action == PLAN_MAKE_DIR || s->action == PLAN_SET_DIR_TIME ||
+           s->action == PLAN_DELETE_DIR;
 }

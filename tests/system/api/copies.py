@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -83,7 +84,9 @@ def test_random_trees():
                 fill(a, rng, 60, NAMES + ["_h"])
                 fill(b, rng, 40, NAMES)
                 text = exported(a)
-                client(b, "import", "--delete", text=text)
+                preview = json.loads(client(b, "-o", "json", "import", "--delete", "--dry-run", text=text)[0])
+                changes, done = preview.pop("changes"), counts(client(b, "import", "--delete", text=text)[0])
+                assert preview == done and len(changes) == done["written"] + done["refreshed"] + done["deleted"], (preview, done)
                 got, wanted = shown(b), shown(a)
                 assert got == wanted, (seed, sorted(set(got.items()) ^ set(wanted.items()), key=str))
                 again = counts(client(b, "import", "--delete", text=text)[0])
@@ -239,6 +242,26 @@ def test_only_the_rest_is_written():
         assert shown(a) == shown(b)
         old = '{"key":"/old","value":"","expiration":"2001-01-01T00:00:00Z"}\n'
         assert counts(client(b, "import", text=old)[0])["expired"] == 1
+
+
+def test_dry_run():
+    with Member() as m:
+        for key in "changes", "gains", "kind/x", "old", "same", "_hidden":
+            put(m, "/app/" + key, value="1")
+        put(m, "/app/dir", dir="true", ttl=900)
+        for key in "keeps", "loses":
+            put(m, "/app/" + key, value="1", ttl=900)
+        lines = [{"key": "/app/" + key, "value": value, **more} for key, value, more in (
+            ("_hidden", "2", {}), ("changes", "2", {}), ("dir/new", "1", {"ttl": 900}), ("gains", "1", {"ttl": 900}), ("kind", "1", {}),
+            ("keeps", "2", {"expiration": m.node("/app/keeps")["expiration"]}), ("loses", "1", {}), ("same", "1", {}))]
+        text, before = json.dumps(lines + [{"exported": "/app"}]), m.index()
+        out, messages = client(m, "import", "--delete", "--dry-run", text=text)
+        assert re.sub(r"\d{3}s", "Ns", out).splitlines() == [
+            '~ /app/_hidden "1" -> "2"', '~ /app/changes "1" -> "2"', "~ /app/dir (TTL Ns -> none)", '+ /app/dir/new "1" (TTL Ns)',
+            '~ /app/gains "1" (TTL none -> Ns)', '~ /app/keeps "1" -> "2"', "- /app/kind", '+ /app/kind "1"', "- /app/kind/x",
+            '~ /app/loses "1" (TTL Ns -> none)', "- /app/old"] and messages == "", (out, messages)
+        assert "/app/kind is a directory" in client(m, "import", "--dry-run", text=text, status=1)[1]
+        assert m.index() == before
 
 
 def test_killed_half_way():

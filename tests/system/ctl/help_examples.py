@@ -96,7 +96,7 @@ SCENES = {
     "auth enable": ("copse user add --generate root; copse role add guest", "! copse user list"),
     "auth disable": ("copse user add root:secret; copse auth enable", "copse user list"),
     "export": (KEYS, "grep /app/port app.jsonl"),
-    "import": (KEYS + "; copse export /app >app.jsonl; copse rm -r /app", "has /app/port 80"),
+    "import": (KEYS + "; copse export /app >app.jsonl; copse rm -r /app", "grep /app/port out; lacks /app", "has /app/port 80"),
     "verify": (DATA + "; copse backup monday.backup", "grep sound out", "grep sound out"),
     "dump": (DATA, "grep /motd out"),
     "backup": (DATA, "copse verify monday.backup", "copse verify monday"),

@@ -1,0 +1,9 @@
+/* import --dry-run: shows the steps of an import_plan. */
+#pragma once
+
+#include "client/common/fetch_tree.h"
+#include "client/tree/import_plan.h"
+
+/* `present` has the nodes that the plan was compared with, in any order. It gets sorted. */
+void import_preview_print(const struct import_plan *plan, struct fetched_tree *present,
+                          bool as_json);
