@@ -23,6 +23,7 @@ static const struct {
     const char *heading;
 } features[] = {
     {keys_commands, "read and change keys"},
+    {copy_commands, NULL},
     {push_commands, "deliver configuration"},
     {pull_commands, NULL},
     {render_commands, NULL},
@@ -34,7 +35,7 @@ static const struct {
     {register_commands, NULL},
     {init_commands, "manage the cluster and its accounts"},
     {manage_commands, NULL},
-    {copy_commands, "copy between servers"},
+    {export_commands, "copy between servers"},
     {admin_commands, "work on a data directory"},
 };
 

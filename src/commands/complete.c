@@ -17,6 +17,8 @@ static const struct {
     const char *names, *offer;
 } offers[] = {
     {"init", "dir", "directories"},
+    {"cp", "source target", "keys"},
+    {"mv", "source target", "keys"},
     {"push", "format", "words\njson\nyaml\nenv\nraw"},
     {NULL, "format", "words\njson\nenv"},
     {NULL, "output", "words\nsimple\nextended\njson"},

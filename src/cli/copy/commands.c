@@ -2,6 +2,28 @@
 
 #include "client/common/when.h"
 
+#define REPLACE {.name = "replace", .kind = OPT_BOOL, .text = "if <target> exists, delete it and all that is in it, in the same step"}
+
+static const struct opt_def cp_defs[] = {
+    {.name = "recursive", .alias = "r", .kind = OPT_BOOL, .text = "copy a directory with everything in it"},
+    REPLACE,
+};
+static const struct opt_def mv_defs[] = {REPLACE};
+
+const struct ctl_command copy_commands[] = {
+    {"cp", "copy a key or a directory, in one step", "<source> <target>",
+     "<target> is the whole new name, and must not exist. Hidden keys and TTLs go along.\n"
+     "   Readers see all of the copy or none of it. It can have up to 4096 keys and 10 MiB.",
+     DEFS(cp_defs), .takes = 2, .surplus = SURPLUS_REFUSED, .run = cp_run,
+     .examples = {"cp /motd /motd.old", "cp -r /app /staging/app"}},
+    {"mv", "rename or move a key or a directory, in one step", "<source> <target>",
+     "<target> is the whole new name, and must not exist. Hidden keys and TTLs go along, and\n"
+     "   no write to <source> is lost. It can have up to 4095 keys and 10 MiB.",
+     DEFS(mv_defs), .takes = 2, .surplus = SURPLUS_REFUSED, .run = mv_run,
+     .examples = {"mv /motd /site/motd", "mv --replace /app.new /app"}},
+    {0},
+};
+
 static const struct opt_def export_defs[] = {
     WHEN_OPTION("at", "export the keys as they were"),
     {.name = "hidden", .kind = OPT_BOOL, .text = "also export the keys whose names begin with _"},
@@ -13,7 +35,7 @@ static const struct opt_def import_defs[] = {
     {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
 };
 
-const struct ctl_command copy_commands[] = {
+const struct ctl_command export_commands[] = {
     {"export", "print keys as lines of JSON, for import", "[dir...]",
      "Writes all keys of the directories, one line each, for import. The default is /.\n"
      "   Keys that begin with _ are left out, unless you name them or give --hidden.",

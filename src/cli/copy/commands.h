@@ -1,8 +1,9 @@
-/* Commands that copy keys between servers. */
+/* Commands that copy keys within a store, and between servers. */
 #pragma once
 
 #include "client/common/command.h"
 
-extern const struct ctl_command copy_commands[];
+extern const struct ctl_command copy_commands[];   /* cp and mv */
+extern const struct ctl_command export_commands[]; /* export and import */
 
-ctl_run export_run, import_run;
+ctl_run cp_run, mv_run, export_run, import_run;

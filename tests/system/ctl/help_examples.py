@@ -56,6 +56,8 @@ SCENES = {
     "setdir": ("copse set /jobs x", "copse ls -p | grep -x /jobs/"),
     "updatedir": ("copse mkdir /sessions/42", "expires /sessions/42"),
     "rmdir": ("copse mkdir /jobs", "lacks /jobs"),
+    "cp": (KEYS, "has /motd.old hello; has /motd hello", "has /staging/app/port 80"),
+    "mv": (KEYS + "; copse set /app.new/host h", "has /site/motd hello; lacks /motd", "has /app/host h; lacks /app/port"),
     "history": (KEYS, "copse set /app/port 8080; copse history /app", "grep 8080 out"),
     "rollback": (KEYS + "; copse history --keep 1d /app; copse set /app/port 8", "grep /app/port out; has /app/port 8", "has /app/port 80"),
     "watch": ("", Meanwhile("copse set /motd new; grep -x new out"), Lasting("copse set /app/port 80; [ $(grep -c /app/port out) -gt 1 ]")),

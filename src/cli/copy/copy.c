@@ -1,0 +1,297 @@
+/* cp and mv: read the source, and write it under the new name in one transaction. Its conditions
+ * are that neither name has changed since, so no write is lost, and a transaction that arrives
+ * late cannot undo a later run. */
+#include "base/clock.h"
+#include "base/err.h"
+#include "base/json/jsonw.h"
+#include "base/proto/v2.h"
+#include "cli/copy/commands.h"
+#include "cli/copy/copy_plan.h"
+#include "client/common/backoff.h"
+#include "client/common/fence.h"
+#include "client/common/history_rules.h"
+#include "client/common/preview.h"
+#include "client/common/print.h"
+#include "client/common/transaction.h"
+#include "client/tree/key_path.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#define CONFLICT_PATIENCE_NS  (5 * NS_PER_S) /* from the first conflict on */
+#define CONFLICT_PAUSE_MAX_MS 160
+
+struct copy {
+    struct session *session;
+    struct buf source, target; /* the texts of `order` */
+    struct copy_order order;
+    struct copy_state state;
+
+    /* Of the last attempt. */
+    struct copy_plan plan;
+    struct fail fail;
+    bool may_be_written; /* the transaction got no clear response */
+    uint64_t index;      /* of the change */
+};
+
+/* ---- names ---- */
+
+/* Always false. */
+static bool refuse_names(struct copy *c, struct span one, const char *between, struct span other)
+{
+    preview_text(&c->fail.text, one);
+    buf_printf(&c->fail.text, " %s", between);
+    preview_text(&c->fail.text, other);
+    return false;
+}
+
+static bool check_word(struct copy *c, const struct opts *o, size_t at)
+{
+    struct span word = span_of(o->args[at]);
+
+    if (word.len == 0) {
+        buf_printf(&c->fail.text, "the %s is empty", at == 0 ? "source" : "target");
+        return false;
+    }
+    if (word.ptr[0] == '-' && at < o->dashes_at)
+        return refuse_names(c, word, "is not an option; if it is a key, write /", word);
+    return jsonw_is_utf8(word) || refuse_names(c, word, "is not UTF-8", SPAN(""));
+}
+
+/* Whoever writes /b/ or /b/. means "into /b", or has an empty variable. */
+static bool check_whole_name(struct copy *c, const char *word)
+{
+    const char *last = basename(word);
+    struct buf meant = {0};
+
+    if (last[0] != '\0' && strcmp(last, ".") != 0 && strcmp(last, "..") != 0)
+        return true;
+    buf_printf(&meant, "%s/%s", c->target.len > 1 ? buf_cstr(&c->target) : "",
+               c->source.len > 1 ? basename(buf_cstr(&c->source)) : "NAME");
+    refuse_names(c, span_of(word), "is not a whole name; the target is the new name itself, such as ",
+                 buf_as_span(&meant));
+    buf_fini(&meant);
+    return false;
+}
+
+static bool read_names(struct copy *c, const struct opts *o)
+{
+    if (!check_word(c, o, 0) || !check_word(c, o, 1))
+        return false;
+    fetch_tree_clean_key(o->args[0], &c->source);
+    fetch_tree_clean_key(o->args[1], &c->target);
+
+    /* buf_cstr may move a text, so it comes before any span is taken. */
+    struct span source = span_of(buf_cstr(&c->source)), target = span_of(buf_cstr(&c->target));
+
+    c->order.source = source;
+    c->order.target = target;
+    if (!check_whole_name(c, o->args[1]))
+        return false;
+    if (span_eq(target, source))
+        return refuse_names(c, source, "is both the source and the target", SPAN(""));
+    if (key_path_is_below(target, source))
+        return refuse_names(c, target, "lies in the source ", source);
+    if (c->order.replaces && key_path_is_below(source, target))
+        return refuse_names(c, target, "cannot be replaced, because it holds the source ", source);
+    return true;
+}
+
+/* ---- reading ---- */
+
+/* Where a server does not tell, the change goes without a message. */
+static int read_history_rules(struct copy *c, struct buf *key)
+{
+    int rc = history_rules_fetch(c->session, buf_cstr(key), c->state.history_rules, &c->fail);
+
+    return rc == -ENOTSUP ? 0 : rc;
+}
+
+/* Reads what all attempts share. So only the target that was there at first is ever replaced. */
+static int prepare(struct copy *c)
+{
+    int rc = read_history_rules(c, &c->target);
+
+    if (rc == 0 && c->order.moves)
+        rc = read_history_rules(c, &c->source);
+    if (rc != 0 || !c->order.replaces)
+        return rc;
+    rc = fetch_tree_exact(&c->session->client, c->order.target, NULL, &c->state.target, &c->fail);
+    return fail_is_missing(&c->fail) ? 0 : rc;
+}
+
+/* A lease that begins after the trees were read changes them, so the transaction fails. */
+static int read_source(struct copy *c)
+{
+    struct client *client = &c->session->client;
+    int rc = fetch_tree_exact(client, c->order.source, NULL, &c->state.source, &c->fail);
+
+    leased_keys_fini(&c->state.leased);
+    if (rc == 0)
+        rc = leased_keys_fetch(client, &c->state.leased, &c->fail);
+    if (rc == 0 && c->state.leased.lacks_route)
+        rc = reply_too_old("cannot list its locks", &c->fail);
+    return rc;
+}
+
+/* ---- writing ---- */
+
+static int refuse_existing_target(struct copy *c)
+{
+    fail_clear(&c->fail);
+    buf_printf(&c->fail.text, "%d: Key already exists (", V2_NODE_EXIST);
+    preview_text(&c->fail.text, c->order.target);
+    buf_char(&c->fail.text, ')');
+    if (!key_path_is_below(c->order.source, c->order.target))
+        buf_lit(&c->plan.advice, "The target is the whole new name. Choose another one, or add "
+                                 "--replace to delete all that has this name now.\n");
+    return ERR_NET;
+}
+
+/* Returns -EAGAIN if the source has changed. */
+static int judge_mismatch(struct copy *c)
+{
+    struct span source = c->order.source, target = c->order.target;
+    bool names_target = reply_names_condition(&c->fail, target);
+
+    /* The error for the key "/a [1]" also fits the key /a. */
+    if (reply_names_condition(&c->fail, source) && (!names_target || source.len > target.len))
+        return -EAGAIN;
+    if (!names_target)
+        return ERR_NET;
+    if (!c->order.replaces)
+        return refuse_existing_target(c);
+    fail_clear(&c->fail);
+    refuse_names(c, target, "has changed while the command ran, so it was not replaced", SPAN(""));
+    return ERR_NET;
+}
+
+static int post(struct copy *c)
+{
+    struct http_reply reply = {0};
+    int rc = transaction_post(&c->session->client, c->plan.transaction, &reply, &c->fail);
+
+    if (rc == 0)
+        rc = transaction_check(&reply, &c->index, &c->fail);
+    http_reply_fini(&reply);
+    return rc;
+}
+
+static int send_plan(struct copy *c)
+{
+    int rc = post(c);
+    bool is_unsupported = c->fail.code == V2_NOT_SUPPORTED || c->fail.cause == FAIL_TOO_OLD;
+
+    /* A member may be too old for nothing but the message. */
+    if (rc != 0 && is_unsupported && json_object_del(c->plan.transaction, "message") == 0)
+        rc = post(c);
+    if (rc == 0 || transaction_explain_too_old(c->session, &c->fail))
+        return rc;
+    if (c->fail.code == V2_TEST_FAILED && !fence_is_lost(&c->fail))
+        return judge_mismatch(c);
+    c->may_be_written = fail_may_have_changed(&c->fail);
+    return ERR_NET;
+}
+
+/* Returns -EAGAIN if the source has changed meanwhile, and ERR_USAGE if it cannot be copied. */
+static int attempt(struct copy *c)
+{
+    int rc = read_source(c);
+
+    copy_plan_fini(&c->plan);
+    c->plan = (struct copy_plan){0};
+    if (rc != 0)
+        return rc;
+    if (key_path_is_below(c->order.source, c->order.target))
+        return refuse_existing_target(c);
+    return copy_plan_make(&c->plan, &c->order, &c->state, &c->fail) ? send_plan(c) : ERR_USAGE;
+}
+
+static int attempt_until_quiet(struct copy *c)
+{
+    const struct client *client = &c->session->client;
+    struct backoff backoff = {.max_ms = CONFLICT_PAUSE_MAX_MS};
+    int rc = attempt(c);
+    uint64_t end_ns = clock_mono_ns(&clock_system) + CONFLICT_PATIENCE_NS;
+
+    while (rc == -EAGAIN && clock_mono_ns(&clock_system) < end_ns &&
+           backoff_pause(&backoff, client, end_ns) && client_has_time(client))
+        rc = attempt(c);
+    if (rc == -EAGAIN) {
+        fail_clear(&c->fail);
+        refuse_names(c, c->order.source, "keeps changing; stop the programs that write to it",
+                     SPAN(""));
+    }
+    return rc;
+}
+
+/* ---- the commands ---- */
+
+static void print_result(const struct copy *c)
+{
+    json_t *result =
+        json_pack("{sIsI}", "written", (json_int_t)c->plan.written, "index", (json_int_t)c->index);
+
+    print_json(result);
+    json_decref(result);
+}
+
+static enum exit_status carry_out(struct copy *c)
+{
+    session_limit_time(c->session);
+
+    enum exit_status status = fetch_tree_open(c->session);
+
+    if (status != EXIT_FINE)
+        return status;
+
+    int rc = prepare(c);
+
+    if (rc == 0)
+        rc = attempt_until_quiet(c);
+    if (rc == 0) {
+        if (session_wants_json(c->session))
+            print_result(c);
+        return EXIT_FINE;
+    }
+    status = transaction_fail(&c->fail, rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&c->fail),
+                              c->may_be_written ? "It is safe to run the command again" : NULL);
+    fputs(buf_cstr(&c->plan.advice), stderr);
+    return status;
+}
+
+static enum exit_status run(struct session *s, const struct opts *o, bool moves)
+{
+    if (o->args_count != 2)
+        return session_refuse_count(s, "source and target required");
+    if (session_check_output(s) != EXIT_FINE)
+        return EXIT_ARGUMENTS;
+
+    struct copy c = {.session = s,
+                     .order = {.moves = moves,
+                               .takes_directory = moves || opts_flag(o, "recursive"),
+                               .replaces = opts_flag(o, "replace")},
+                     .state.history_rules = json_array()};
+    enum exit_status status =
+        read_names(&c, o) ? carry_out(&c) : transaction_fail(&c.fail, EXIT_ARGUMENTS, NULL);
+
+    buf_fini(&c.source);
+    buf_fini(&c.target);
+    fetched_tree_fini(&c.state.source);
+    fetched_tree_fini(&c.state.target);
+    leased_keys_fini(&c.state.leased);
+    json_decref(c.state.history_rules);
+    copy_plan_fini(&c.plan);
+    fail_fini(&c.fail);
+    return status;
+}
+
+enum exit_status cp_run(struct session *s, const struct opts *o)
+{
+    return run(s, o, false);
+}
+
+enum exit_status mv_run(struct session *s, const struct opts *o)
+{
+    return run(s, o, true);
+}

@@ -1,0 +1,182 @@
+#include "cli/copy/copy_plan.h"
+
+#include "client/common/message.h"
+#include "client/common/preview.h"
+#include "client/common/transaction.h"
+#include "client/program/shell.h"
+#include "client/tree/key_path.h"
+
+#define MESSAGE_NAME_BYTES (MESSAGE_BYTES_MAX / 2 - 8) /* so that two names fit */
+
+static bool refuse(struct buf *why, struct span key, const char *reason)
+{
+    preview_text(why, key);
+    buf_printf(why, " %s", reason);
+    return false;
+}
+
+/* A copy of such a key would stay for ever, and deleting it would stop its holder. */
+static bool check_leases(const struct leased_keys *all, struct span top, struct buf *why)
+{
+    const struct leased_key *found = leased_keys_within(all, top);
+
+    if (found == NULL)
+        return true;
+    if (span_eq(found->key, found->lease))
+        return refuse(why, found->key,
+                      "is a lock or a registered service, and belongs to the program that holds "
+                      "it. Stop that program first");
+    refuse(why, found->key, "is bound to the lease ");
+    preview_text(why, found->lease);
+    buf_lit(why, ". Stop the program that holds that lease first");
+    return false;
+}
+
+/* Counts the keys to write. Other directories appear with their content. */
+static bool check_nodes(struct copy_plan *plan, const struct fetched_tree *source, struct buf *why)
+{
+    for (const struct listing_node *n = source->nodes; n < source->nodes + source->count; n++) {
+        if (n->damaged_key)
+            return refuse(why, n->key,
+                          "has a name that is not UTF-8, and would arrive under another name");
+        if (n->dir && !n->empty && n->has_expiration) {
+            buf_lit(&plan->advice, "To remove the TTL, run: copse updatedir ");
+            shell_word(&plan->advice, n->key);
+            buf_char(&plan->advice, '\n');
+            return refuse(why, n->key,
+                          "is a directory with both a TTL and keys, which one transaction cannot "
+                          "write");
+        }
+        plan->written += !n->dir || n->empty;
+    }
+    return true;
+}
+
+static bool refuse_size(struct copy_plan *plan, const struct copy_order *order, bool is_dir)
+{
+    struct buf *out = &plan->advice;
+
+    buf_printf(out, "%s all that write to it, and copy it with:\n    copse export --hidden ",
+               is_dir ? "Take its subdirectories one by one. Or stop" : "Stop");
+    shell_word(out, order->source);
+    buf_lit(out, " | jq -c --arg from ");
+    shell_word(out, order->source);
+    buf_lit(out, " --arg to ");
+    shell_word(out, order->target);
+    buf_printf(out, " '(.key, .exported | strings) |= $to + ltrimstr($from)' | copse import%s\n",
+               order->replaces && is_dir ? " --delete" : "");
+    if (order->moves)
+        buf_lit(out, "When that has succeeded, remove the source.\n");
+    return false;
+}
+
+static json_t *make_operations(const struct copy_order *order, const struct copy_state *state)
+{
+    const struct fetched_tree *source = &state->source;
+    json_t *operations = json_array();
+    struct buf key = {0};
+
+    if (state->target.count > 0)
+        transaction_add_delete(operations, order->target, state->target.nodes[0].dir);
+    for (const struct listing_node *n = source->nodes; n < source->nodes + source->count; n++) {
+        if (n->dir && !n->empty)
+            continue;
+        buf_clear(&key);
+        buf_span(&key, order->target);
+        buf_span(&key, span_from(n->key, order->source.len));
+        transaction_add_set(operations, buf_as_span(&key), n->dir ? NULL : &n->value,
+                            listing_ttl_s(n));
+    }
+    if (order->moves)
+        transaction_add_delete(operations, order->source, source->nodes[0].dir);
+    buf_fini(&key);
+    return operations;
+}
+
+static bool has_history(const json_t *operations, const json_t *rules)
+{
+    for (size_t r = 0; r < json_array_size(rules); r++) {
+        struct span kept = node_text(json_array_get(rules, r), "key");
+
+        for (size_t i = 0; i < json_array_size(operations); i++) {
+            struct span key = node_text(json_array_get(operations, i), "key");
+
+            if (key_path_is_within(key, kept) || key_path_is_below(kept, key))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A long name is cut between two characters. */
+static void add_name(struct buf *message, struct span name)
+{
+    size_t bytes = name.len > MESSAGE_NAME_BYTES ? MESSAGE_NAME_BYTES : name.len;
+
+    while (bytes < name.len && ((unsigned char)name.ptr[bytes] & 0xc0U) == 0x80)
+        bytes--;
+    buf_printf(message, " %.*s%s", (int)bytes, name.ptr, bytes < name.len ? "..." : "");
+}
+
+static json_t *make_transaction(const struct copy_order *order, const struct copy_state *state)
+{
+    json_t *operations = make_operations(order, state);
+    struct buf message = {0};
+
+    /* A message raises the feature level, so it is sent only where it is kept. */
+    if (has_history(operations, state->history_rules)) {
+        buf_printf(&message, "%s", order->moves ? "mv" : "cp");
+        add_name(&message, order->source);
+        add_name(&message, order->target);
+    }
+
+    json_t *transaction = transaction_new(operations, buf_as_span(&message));
+
+    /* Servers name the first condition that fails, and only the last one is worth a retry. */
+    transaction_require_tree(transaction, order->target, state->target.index);
+    transaction_require_tree(transaction, order->source, state->source.index);
+    json_decref(operations);
+    buf_fini(&message);
+    return transaction;
+}
+
+bool copy_plan_make(struct copy_plan *plan, const struct copy_order *order,
+                    const struct copy_state *state, struct fail *f)
+{
+    bool is_dir = state->source.nodes[0].dir;
+    size_t keys_max = TRANSACTION_OPERATIONS_MAX - (order->moves ? 1U : 0U) -
+                      (state->target.count > 0 ? 1U : 0U);
+
+    *plan = (struct copy_plan){0};
+    if (is_dir && !order->takes_directory)
+        return refuse(&f->text, order->source, "is a directory; add -r to copy it");
+    if (!check_leases(&state->leased, order->source, &f->text) ||
+        (order->replaces && !check_leases(&state->leased, order->target, &f->text)) ||
+        !check_nodes(plan, &state->source, &f->text))
+        return false;
+    if (plan->written > keys_max) {
+        preview_text(&f->text, order->source);
+        buf_printf(&f->text, " is too large: it has %zu keys, and one transaction has room for %zu",
+                   plan->written, keys_max);
+        return refuse_size(plan, order, is_dir);
+    }
+    plan->transaction = make_transaction(order, state);
+    if (transaction_add_fence(plan->transaction, f) != 0)
+        return false;
+
+    struct buf what = {0};
+
+    buf_printf(&what, "%s of ", order->moves ? "move" : "copy");
+    preview_text(&what, order->source);
+
+    bool fits = transaction_fits(plan->transaction, buf_cstr(&what), &f->text);
+
+    buf_fini(&what);
+    return fits || refuse_size(plan, order, is_dir);
+}
+
+void copy_plan_fini(struct copy_plan *plan)
+{
+    json_decref(plan->transaction);
+    buf_fini(&plan->advice);
+}
