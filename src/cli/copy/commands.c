@@ -2,10 +2,16 @@
 
 #include "client/common/when.h"
 
-#define REPLACE {.name = "replace", .kind = OPT_BOOL, .text = "if <target> exists, delete it and all that is in it, in the same step"}
+#define REPLACE                                                                                    \
+    {.name = "replace",                                                                            \
+     .kind = OPT_BOOL,                                                                             \
+     .text = "if <target> exists, delete it and all that is in it, in the same step"}
 
 static const struct opt_def cp_defs[] = {
-    {.name = "recursive", .alias = "r", .kind = OPT_BOOL, .text = "copy a directory with everything in it"},
+    {.name = "recursive",
+     .alias = "r",
+     .kind = OPT_BOOL,
+     .text = "copy a directory with everything in it"},
     REPLACE,
 };
 static const struct opt_def mv_defs[] = {REPLACE};

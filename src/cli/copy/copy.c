@@ -68,7 +68,8 @@ static bool check_whole_name(struct copy *c, const char *word)
         return true;
     buf_printf(&meant, "%s/%s", c->target.len > 1 ? buf_cstr(&c->target) : "",
                c->source.len > 1 ? basename(buf_cstr(&c->source)) : "NAME");
-    refuse_names(c, span_of(word), "is not a whole name; the target is the new name itself, such as ",
+    refuse_names(c, span_of(word),
+                 "is not a whole name; the target is the new name itself, such as ",
                  buf_as_span(&meant));
     buf_fini(&meant);
     return false;
@@ -254,8 +255,9 @@ static enum exit_status carry_out(struct copy *c)
             print_result(c);
         return EXIT_FINE;
     }
-    status = transaction_fail(&c->fail, rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&c->fail),
-                              c->may_be_written ? "It is safe to run the command again" : NULL);
+    status =
+        transaction_fail(&c->fail, rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&c->fail),
+                         c->may_be_written ? "It is safe to run the command again" : NULL);
     fputs(buf_cstr(&c->plan.advice), stderr);
     return status;
 }

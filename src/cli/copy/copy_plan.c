@@ -144,8 +144,8 @@ bool copy_plan_make(struct copy_plan *plan, const struct copy_order *order,
                     const struct copy_state *state, struct fail *f)
 {
     bool is_dir = state->source.nodes[0].dir;
-    size_t keys_max = TRANSACTION_OPERATIONS_MAX - (order->moves ? 1U : 0U) -
-                      (state->target.count > 0 ? 1U : 0U);
+    size_t keys_max =
+        TRANSACTION_OPERATIONS_MAX - (order->moves ? 1U : 0U) - (state->target.count > 0 ? 1U : 0U);
 
     *plan = (struct copy_plan){0};
     if (is_dir && !order->takes_directory)

@@ -196,8 +196,8 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
     progress_line_clear(&x->progress);
 
     /* A server without leases cannot list hidden keys either. */
-    bool counts =
-        status == EXIT_FINE && !x->hidden && !x->leased.lacks_route && !session_is_etcdctl(x->session);
+    bool counts = status == EXIT_FINE && !x->hidden && !x->leased.lacks_route &&
+                  !session_is_etcdctl(x->session);
 
     for (size_t i = 0; counts && i < count; i++)
         count_left_out(x, dirs, count, i);

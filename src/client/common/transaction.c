@@ -1,4 +1,5 @@
 /* transaction: see transaction.h. */
+#include "client/common/transaction.h"
 #include "base/base64.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
@@ -6,7 +7,6 @@
 #include "base/proto/limits.h"
 #include "base/proto/v2.h"
 #include "client/common/fence.h"
-#include "client/common/transaction.h"
 
 #include <stdlib.h>
 #include <string.h>

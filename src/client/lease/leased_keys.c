@@ -70,7 +70,8 @@ const struct leased_key *leased_keys_within(const struct leased_keys *all, struc
         else
             high = middle;
     }
-    return low < all->count && key_path_is_within(all->items[low].key, key) ? &all->items[low] : NULL;
+    return low < all->count && key_path_is_within(all->items[low].key, key) ? &all->items[low]
+                                                                            : NULL;
 }
 
 void leased_keys_fini(struct leased_keys *all)

@@ -9,7 +9,7 @@
 #include "client/tree/key_path.h"
 #include "deliver/document/read.h"
 
-#define USE_RAW        "--format raw stores the file as one value"
+#define USE_RAW "--format raw stores the file as one value"
 
 struct planner {
     struct push_plan *plan;
@@ -283,12 +283,13 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     if (old == NULL && p->private_key.len == 0 && has_private_key(value))
         p->private_key = key;
     transaction_add_set(p->operations, key, is_dir ? NULL : &value, 0);
-    add_change(p->plan, (struct dry_run_change){.kind = old != NULL ? DRY_RUN_UPDATE : DRY_RUN_CREATE,
-                                             .is_dir = is_dir,
-                                             .key = key,
-                                             .before = old != NULL ? old->value : SPAN(""),
-                                             .after = value,
-                                             .ttl_before_s = old != NULL ? listing_ttl_s(old) : 0});
+    add_change(p->plan,
+               (struct dry_run_change){.kind = old != NULL ? DRY_RUN_UPDATE : DRY_RUN_CREATE,
+                                       .is_dir = is_dir,
+                                       .key = key,
+                                       .before = old != NULL ? old->value : SPAN(""),
+                                       .after = value,
+                                       .ttl_before_s = old != NULL ? listing_ttl_s(old) : 0});
 }
 
 /* A submodule that is not checked out, or a volume that is not mounted, is an empty directory. */
@@ -315,8 +316,8 @@ static bool delete_node(struct planner *p)
         if (!n->dir)
             warn_of_empty_directory(p, n->key);
         if (!n->dir || n->empty)
-            add_change(p->plan,
-                       (struct dry_run_change){.kind = DRY_RUN_DELETE, .is_dir = n->dir, .key = n->key});
+            add_change(p->plan, (struct dry_run_change){
+                                    .kind = DRY_RUN_DELETE, .is_dir = n->dir, .key = n->key});
     } while (++p->at < p->present->count && key_path_is_below(nodes[p->at].key, top->key));
     return true;
 }

@@ -133,7 +133,8 @@ static json_t *result_as_json(const struct push *p)
 
 static void show_plan(struct push *p, const struct push_plan *plan)
 {
-    enum dry_run_values values = opts_flag(p->options, "keys") ? DRY_RUN_KEYS : dry_run_usual_values();
+    enum dry_run_values values =
+        opts_flag(p->options, "keys") ? DRY_RUN_KEYS : dry_run_usual_values();
 
     if (session_wants_json(p->session))
         dry_run_print_json(result_as_json(p), plan->changes, plan->changes_count, values);
@@ -207,7 +208,8 @@ static void suggest_history(const struct push *p)
     json_t *rules = json_array();
 
     shell_word(&key, push_key(&p->wanted));
-    if (history_rules_fetch(p->session, p->source.key, rules, &f) == 0 && json_array_size(rules) == 0)
+    if (history_rules_fetch(p->session, p->source.key, rules, &f) == 0 &&
+        json_array_size(rules) == 0)
         fprintf(stderr, "To be able to undo later pushes: %s history --keep 90d %s\n",
                 p->session->program, buf_cstr(&key));
     json_decref(rules);

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""In a cluster with a member of the last release, push names that member, and a large import works."""
+"""In a cluster with a member of the last release, push names that member, mv is refused, and a large import works."""
 import pathlib
 import sys
 
@@ -23,10 +23,12 @@ def test_old_member_is_named(program):
             lines = "".join('{"key":"/%s/%d","value":"1"}\n' % (asked.name, n) for n in range(200))
             requests = asked.ctl("--debug", "import", input=lines).stderr
             assert (requests.count("-X POST"), requests.count("-X PUT")) == (2, 0), requests[-500:]
+            text = asked.ctl("mv", "/" + asked.name, "/moved", status=4).stderr
+            assert "old" in text and "nothing was written" in text and asked.node("/moved") is None, text
 
 
 def test_the_default_message_is_dropped(_):
-    """That release takes a push, but no message."""
+    """That release takes a push or a move, but no message."""
     with Cluster(2, "--election-timeout", "1000") as cluster:
         cluster.all[1].program = released_program("0.1c")
         cluster.start()
@@ -36,6 +38,8 @@ def test_the_default_message_is_dropped(_):
             assert "too old for a message" in asked.ctl("push", "-m", "why", str(repo), "/" + asked.name, status=4).stderr
             assert asked.ctl("push", "--git", str(repo), "/" + asked.name).stderr == ""
             asked.has("/%s/a" % asked.name, "1")
+            asked.ctl("history", "--keep", "1d", "/" + asked.name)
+            asked.ctl("mv", "/%s/a" % asked.name, "/%s/b" % asked.name)
 
 
 if __name__ == "__main__":

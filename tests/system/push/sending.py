@@ -9,7 +9,7 @@ import re
 import subprocess
 import sys
 
-from sources import save, stored
+from system.push.sources import save, stored
 
 from lib.client import Response
 from lib.harness import Skipped, needs, run
@@ -36,6 +36,18 @@ def relay(m, on_transaction):
             request.reply(response.status, response.body, *((name, response.headers.get(name, "")) for name in ("ETag", "X-Etcd-Index")))
     with Mock(answer) as server:
         yield "--endpoints", server.url
+
+
+def behind_tls_proxy():
+    """Returns a member and a proxy, which have yet to start, and the options of a client that reaches the proxy over TLS."""
+    needs("openssl")
+    https, m = free_url().replace("http", "https"), Member()
+    certificate, key = m.dir + "/certificate", m.dir + "/key"
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
+                    "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key], capture_output=True, check=True)
+    p = Proxy("--cert-file", certificate, "--key-file", key, of=[m])
+    p.flags += ["--listen-client-urls", p.url + "," + https]
+    return m, p, ["--endpoints", https, "--ca-file", certificate]
 
 
 def test_only_differences_are_written():
@@ -169,16 +181,10 @@ def test_fence():
 
 
 def test_accounts_tls_and_proxy():
-    needs("openssl")
-    https, m = free_url().replace("http", "https"), Member()
-    certificate, key = m.dir + "/certificate", m.dir + "/key"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
-                    "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key], capture_output=True, check=True)
-    p = Proxy("--cert-file", certificate, "--key-file", key, of=[m])
-    p.flags += ["--listen-client-urls", p.url + "," + https]
+    m, p, over_tls = behind_tls_proxy()
     with m, p:
         m.enable_accounts(ci=(["/web/*", "/motd"], ["/web/*", "/motd"]), reader=(["/web/*"], []))
-        through = ["--endpoints", https, "--ca-file", certificate, "-u"]
+        through = [*over_tls, "-u"]
         for tree in {"a": {"b": "1"}, "c": "1"}, {"a": "1"}:
             push(p, tree, "--delete", through=through + ["ci:cipw"])
             assert stored(m, "/web") == tree
