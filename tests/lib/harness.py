@@ -148,6 +148,13 @@ def name_of(test):
     return test.__name__.removeprefix("test_")
 
 
+def failure_report(name, error):
+    """The traceback, whose last line names the case. The message comes only once, because it can be long."""
+    last = "".join(traceback.format_exception_only(error))
+    trace = "".join(traceback.format_exception(error)).removesuffix(last)
+    return "%sFAIL %s: %s" % (trace, name, last.removeprefix("AssertionError: "))
+
+
 def run(tests=None, names=None, jobs=1, args=(), each=None):
     """Calls the cases of the script, or TESTS, with ARGS. JOBS of them run side by side, so write the longest first. NAMES, or else
     the command line, can choose some; test_ may be left out. If EACH is given, a case runs within `with EACH() as x`, and gets x.
@@ -177,7 +184,7 @@ def run(tests=None, names=None, jobs=1, args=(), each=None):
                 sys.stdout.write("skipped: %s: %s\n" % (name_of(test), why))
             except Exception as e:  # pylint: disable=broad-except  # whatever it is, this has not passed
                 failed.append(test)
-                sys.stdout.write("%sFAIL %s: %s\n" % (traceback.format_exc(), name_of(test), e or repr(e)))
+                sys.stdout.write(failure_report(name_of(test), e))
             sys.stdout.flush()
     workers = [threading.Thread(target=work) for _ in range(jobs - 1)]
     for t in workers:
