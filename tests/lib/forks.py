@@ -1,15 +1,18 @@
 """Runs the program to its end, mostly as a fork of one that has loaded its libraries: see fork_server.c. Standard library only."""
 import atexit
 import os
+import select
 import signal
 import socket
 import struct
 import subprocess
 import threading
+import time
 
 _BUILD = os.environ.get("TOP_BUILDDIR", ".")
 _SERVER = os.path.join(_BUILD, "tests", "lib", "fork_server")
 NO_LEAKS = ":detect_leaks=0"
+SERVING = b"server.serving"  # in the log of a server that has started
 _leaks_looked_for = set()
 _lock, _control = threading.Lock(), []
 
@@ -68,17 +71,52 @@ def _fork(words, env, cwd, streams, timeout):
             raise subprocess.TimeoutExpired(words, timeout) from None
 
 
+def ends_within(process, seconds):
+    """Waits for a Popen. Its own wait() polls, and so notices the end up to 50 ms late."""
+    if process.poll() is not None:
+        return True
+    try:
+        with open(os.pidfd_open(process.pid), "rb", buffering=0) as end:
+            poll = select.poll()
+            poll.register(end, select.POLLIN)
+            seconds = seconds if poll.poll(seconds * 1000) else 0
+    except OSError:
+        pass  # the kernel is too old for that, or another thread has collected the process
+    try:
+        process.wait(seconds)
+    except subprocess.TimeoutExpired:
+        return False
+    return True
+
+
+def _serve(words, env, cwd, streams, timeout):
+    """Returns the exit status of a server that must not start, and fails as soon as it does."""
+    deadline = time.monotonic() + timeout
+    with subprocess.Popen(words, env=env, cwd=cwd, stdin=streams[0], stdout=streams[1], stderr=streams[2]) as server:
+        try:
+            while not ends_within(server, 0.1):
+                log = os.pread(streams[2].fileno(), 1 << 20, 0)
+                if SERVING in log:
+                    raise AssertionError("%s serves, but was expected to end:\n%s" % (" ".join(words), log.decode(errors="replace")))
+                if time.monotonic() > deadline:
+                    raise subprocess.TimeoutExpired(words, timeout)
+        finally:
+            server.kill()
+    return server.returncode
+
+
 def run(words, env=None, cwd=None, input=None, text=True, timeout=180):  # pylint: disable=redefined-builtin
     """As subprocess.run with capture_output, for the program WORDS[0]; it has nothing to read without INPUT."""
     env = environment(words[1:], env)
-    if not _can_fork(words[0], env):
+    is_server = "serve" in words[1:2]
+    if not is_server and not _can_fork(words[0], env):
         return subprocess.run(words, env=env, cwd=cwd, input=input or ("" if text else b""), capture_output=True, text=text, timeout=timeout,
                               check=False)
     streams = [open(os.memfd_create(name) if input or name != "in" else os.devnull, "w+b", buffering=0) for name in ("in", "out", "err")]
     try:
         streams[0].write(os.fsencode(input or b""))
         streams[0].seek(0)
-        status = _fork(words, env, cwd, streams, timeout)
+        status = (_serve if is_server else _fork)(words, env, cwd, streams, timeout)
         for stream in streams:
             stream.seek(0)
         out, err = (stream.read().decode() if text else stream.read() for stream in streams[1:])

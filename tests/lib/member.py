@@ -13,6 +13,7 @@ from lib.harness import PATIENCE_S, wait_for
 from lib.ports import free_port
 
 PATIENT = ("--timeout", "%ds" % PATIENCE_S, "--total-timeout", "%ds" % PATIENCE_S)
+LEADERLESS_REFUSAL_S = 30
 
 
 def free_url():
@@ -54,6 +55,7 @@ class Member(Client):
         self.log_path = os.path.join(self.dir, "log" if name == "default" else name + ".log")
         self.peer = free_url()
         self.process = None  # None unless it is meant to run
+        self.unused_since = None  # the size of the log at the launch, until the test sends a request or a signal
 
     def __enter__(self):
         try:
@@ -82,6 +84,7 @@ class Member(Client):
         """Starts the process and does not wait. CLUSTER is the value of cluster_flag. FLAGS and VARIABLES are for this run."""
         assert not self.is_running()
         with open(self.log_path, "ab") as log:
+            self.unused_since = log.tell()
             self.process = subprocess.Popen(self.prefix + [self.program] + self.words(cluster, flags), stdin=subprocess.DEVNULL,
                                             **{"stdout": log, "stderr": log, "env": environment(**variables), **self.popen})
         return self
@@ -97,6 +100,10 @@ class Member(Client):
     def is_running(self):
         return self.process is not None and self.process.poll() is None
 
+    def connection(self, *args, **how):
+        self.unused_since = None
+        return super().connection(*args, **how)
+
     def try_ask(self, *request, **how):
         response, process = super().try_ask(*request, **how), self.process
         assert response.status or process is None or process.poll() in (None, -signal.SIGKILL), \
@@ -105,18 +112,36 @@ class Member(Client):
 
     def signal(self, number):
         """After SIGSTOP it returns only when all threads have stopped: on a busy machine, some go on working for a while."""
+        self.unused_since = None
         self.process.send_signal(number)
         if number == signal.SIGSTOP:
             wait_for(lambda: has_stopped(self.process.pid), self.name + " does not stop")
 
     def ended(self):
-        """Waits until it ends. Returns the exit status."""
-        code = self.process.wait(PATIENCE_S)
-        self.process = None
+        """Waits until it ends. Returns the exit status. If the test has not used the member since its launch, it expects the start
+        to be refused, so this fails as soon as the member serves."""
+        if self.unused_since is not None:
+            self.refuses_to_serve(self.unused_since)
+        assert forks.ends_within(self.process, PATIENCE_S), "%s does not end" % self.name
+        code, self.process = self.process.returncode, None
         return code
 
+    def refuses_to_serve(self, log_start):
+        """A member opens its ports before it hears from its peers, who may yet tell it to go. So one that has no leader gets time."""
+        def has_ended_or_serves():
+            return forks.ends_within(self.process, 0.05) or forks.SERVING in pathlib.Path(self.log_path).read_bytes()[log_start:]
+
+        wait_for(has_ended_or_serves, "%s neither starts nor ends" % self.name, pause_s=0.001)
+        for _ in range(LEADERLESS_REFUSAL_S):
+            was_healthy = self.is_running() and Client(self.url).try_ask("GET", "/health", timeout=1).status == 200
+            if forks.ends_within(self.process, 3 if was_healthy else 1):
+                return
+            if was_healthy:
+                break
+        raise AssertionError("%s serves, but was expected to refuse its start" % self.name)
+
     def kill(self):
-        self.process.kill()
+        self.signal(signal.SIGKILL)
         self.ended()
 
     def stop(self):
@@ -127,9 +152,9 @@ class Member(Client):
         self.signal(signal.SIGTERM)
         try:
             return self.ended()
-        except subprocess.TimeoutExpired:
+        except AssertionError:
             self.kill()
-            raise AssertionError("%s does not end" % self.name) from None
+            raise
 
     def log(self):
         if not os.path.exists(self.log_path):

@@ -13,7 +13,6 @@ import shutil
 import signal
 import socket
 import struct
-import subprocess
 import sys
 import tempfile
 import threading
@@ -110,8 +109,7 @@ def test_a_failed_start_is_told():
     m = Manager()
     with Member() as s:
         data = os.path.join(s.dir, "data")
-        done = subprocess.run([os.environ["COPSE"], "serve", "--data-dir", data], env=m.env,
-                              capture_output=True, text=True, timeout=PATIENCE_S)
+        done = forks.run([os.environ["COPSE"], "serve", "--data-dir", data], m.env)
         assert done.returncode == 1 and "in use by process" in done.stderr, done
         m.hear("^STATUS=.*in use by process")
     m.close()

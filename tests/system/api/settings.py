@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 
+from lib import forks
 from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import Member
 from lib.ports import free_port
@@ -58,8 +59,7 @@ auto-compaction-retention: "1"
 
 def serve(*words, env=None):
     """A start that is refused, or an option that ends at once."""
-    return subprocess.run([os.environ["COPSE"], "serve", *words], env=dict(os.environ, **(env or {})), stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+    return forks.run([os.environ["COPSE"], "serve", *words], dict(os.environ, **(env or {})))
 
 
 def test_flags_of_etcd_are_taken():
@@ -141,7 +141,7 @@ def test_directories_of_etcd_are_named():
             old = os.path.join(top, "old%d.etcd" % i)
             make_etcd_dir(old, head)
             for words in (["serve", "--data-dir", old], ["serve", "--data-dir", old, "--wal-dir", top + "/w"], ["dump", old]):
-                done = subprocess.run([os.environ["COPSE"], *words], capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+                done = forks.run([os.environ["COPSE"], *words])
                 advice = "%s belongs to etcd; run copse restore --as-member %s --data-dir NEW\n" % (old, old)
                 assert done.returncode == 1 and advice in done.stderr, (words, done)
                 assert "damaged" not in done.stdout + done.stderr, (words, done)
