@@ -2,7 +2,8 @@
  * the copies are taken from it. The follower publishes seldom, restarts, and gets snapshots. Every
  * read of the past and every rollback must agree with the copies, on both.
  *
- *   SEED=n   that seed alone      SEEDS=n   so many seeds */
+ *   SEED=n   that seed alone, with a trace      SEEDS=n   so many seeds */
+#include "model_report.h"
 #include "replica.h"
 #include "twin.h"
 
@@ -17,7 +18,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { SEEDS = 60, STEPS = 300, NODES_MAX = 400, READER = 0, SLOW_READER = 1 };
 
@@ -49,14 +49,6 @@ static struct {
 } m;
 
 static unsigned reads, rollbacks;
-
-static CP_NORETURN void fail(int line, const char *what)
-{
-    fprintf(stderr, "model_history: SEED=%" PRIu64 ", entry %u: line %d: %s\n", m.seed, m.n, line,
-            what);
-    abort();
-}
-#define REQUIRE(cond) ((cond) ? (void)0 : fail(__LINE__, #cond))
 
 static uint64_t draw(uint64_t below)
 {
@@ -97,7 +89,9 @@ static void take_copy(bool jumped)
     walk_begin(&w, version_root(v), SPAN("/"));
     for (const struct node *n = version_root(v); n != NULL; n = walk_next(&w)) {
         struct span path = count == 0 ? SPAN("/") : buf_as_span(&w.path);
-        REQUIRE(count < NODES_MAX && node_is_tied(n) == is_leased(path, n->created));
+        model_compares(path);
+        REQUIRE_INT(count, <, NODES_MAX);
+        REQUIRE_INT(node_is_tied(n), ==, is_leased(path, n->created));
         nodes[count++] = (struct copied){
             key_of(path), key_of(node_value(n)), node_is_dir(n),     node_is_temporary(n),
             n->created,   n->modified,           node_file_count(n), node_expires_ns(n)};
@@ -127,21 +121,46 @@ static const struct copied *find(const struct copy *c, struct span path)
 
 /* ---- writes ---- */
 
+static void trace_command(const struct command *c)
+{
+    const struct past_op *rule = &c->history;
+    if (c->kind == COMMAND_STORE)
+        TRACE("%s", model_op_text(&c->op));
+    else if (c->kind == COMMAND_LEASE)
+        TRACE("create the lease %s", model_text(c->lease.key));
+    else if (c->kind == COMMAND_HISTORY)
+        TRACE("history %s %s age=%" PRIu64 " bytes=%" PRIu64 " before=%" PRIu64,
+              rule->verb == PAST_KEEP  ? "keep"
+              : rule->verb == PAST_OFF ? "off"
+                                       : "compact",
+              model_text(rule->key), rule->age_s, rule->bytes, rule->before);
+    else if (c->kind == COMMAND_EXPIRE)
+        TRACE("expire keys");
+    else if (c->kind == COMMAND_RAISE)
+        TRACE("raise the index");
+}
+
 static enum v2_code commit(struct command c)
 {
     m.now_ns += NS_PER_S;
     c.stamp_ns = m.now_ns;
     c.user = draw(2) == 0 ? SPAN("ann") : SPAN("");
+    trace_command(&c);
     enum v2_code code = replica_apply(m.leader, &c);
-    REQUIRE(m.follower_is_away || replica_apply(m.follower, &c) == code);
+    if (!m.follower_is_away)
+        REQUIRE_INT(replica_apply(m.follower, &c), ==, code);
     state_machine_publish(&m.leader->state);
     take_copy(c.kind == COMMAND_RAISE);
+    TRACE("  code %d, index %" PRIu64, (int)code, m.copy[m.n - 1].index);
     return code;
 }
 
 static enum v2_code commit_txn(const struct txn *t)
 {
     struct buf packed = {0};
+    for (unsigned i = 0; i < t->then.n; i++)
+        TRACE("transaction: %s%s", model_op_text(&t->then.op[i].op),
+              t->then.op[i].lease.len > 0 ? " with a lease" : "");
     enum command_kind kind = txn_pack(&packed, t);
     enum v2_code code = commit((struct command){.kind = kind, .txn = buf_as_span(&packed)});
     buf_fini(&packed);
@@ -248,14 +267,22 @@ static void compare_tree(const struct copy *c, const struct node *top, struct sp
     struct walk w;
     walk_begin(&w, top, key);
     for (const struct node *n = top; n != NULL; n = walk_next(&w), want++) {
+        struct span path = n == top ? key : buf_as_span(&w.path);
+        model_compares(path);
         REQUIRE(want != NULL && want < end);
-        REQUIRE(n == top || span_eq(buf_as_span(&w.path), key_span(&want->path)));
-        REQUIRE(node_is_dir(n) == want->dir && span_eq(node_value(n), key_span(&want->value)));
-        REQUIRE(node_file_count(n) == want->files && node_is_timed(n) == (want->expires_ns != 0));
-        REQUIRE(m.refreshes || (n->created == want->created && n->modified == want->modified &&
-                                node_expires_ns(n) == want->expires_ns));
+        REQUIRE_SPAN(path, key_span(&want->path));
+        REQUIRE_INT(node_is_dir(n), ==, want->dir);
+        REQUIRE_SPAN(node_value(n), key_span(&want->value));
+        REQUIRE_INT(node_file_count(n), ==, want->files);
+        REQUIRE_INT(node_is_timed(n), ==, want->expires_ns != 0);
+        if (m.refreshes)
+            continue;
+        REQUIRE_INT(n->created, ==, want->created);
+        REQUIRE_INT(n->modified, ==, want->modified);
+        REQUIRE_INT(node_expires_ns(n), ==, want->expires_ns);
     }
-    REQUIRE(want == end || !path_below(key_span(&want->path), key));
+    REQUIRE_THAT(want == end || !path_below(key_span(&want->path), key), "%s is missing",
+                 model_text(key_span(&want->path)));
     walk_fini(&w);
 }
 
@@ -266,6 +293,7 @@ static void compare_read(const struct version *v, struct span key, uint64_t inde
     const struct node *top;
     struct span cause = key;
     enum v2_code code = past_tree_find(t, key, &top, &cause.len);
+    model_compares(cause);
     if (code == V2_OK)
         compare_tree(c, top, key);
     else if (code == V2_NOT_DIR)
@@ -281,38 +309,40 @@ static enum v2_code resolve(const struct version *v, struct span key, struct pas
 {
     struct buf cause = {0};
     enum v2_code code = past_resolve(v, key, &when, index, &cause);
-    REQUIRE((code == V2_OK) == (cause.len == 0));
+    REQUIRE_INT((code == V2_OK), ==, (cause.len == 0));
     buf_fini(&cause);
     return code;
 }
 
-static void read_past(const struct version *v)
+static void read_past(const struct version *v, const char *whose)
 {
     struct key drawn = draw_key(draw(5));
     struct span key = key_span(&drawn);
     const struct past_rule *rule = past_rule_of(version_past(v), key);
     uint64_t asked = draw(version_index(v) + 1), index;
     const struct copy *c = copy_at(asked);
+    TRACE("read %s at index %" PRIu64 " from %s", model_text(key), asked, whose);
     enum v2_code code = resolve(v, key, (struct past_when){.index = asked}, &index);
     if (rule == NULL) {
-        REQUIRE(code == V2_NO_HISTORY);
+        REQUIRE_INT(code, ==, V2_NO_HISTORY);
         return;
     }
     bool lost = asked < rule->oldest || (asked > c->index && c[1].jumped);
-    REQUIRE(code == (lost ? V2_EVENT_INDEX_CLEARED : V2_OK));
+    REQUIRE_INT(code, ==, (lost ? V2_EVENT_INDEX_CLEARED : V2_OK));
     if (!lost)
         compare_read(v, key, index, c);
 
     code =
         resolve(v, key, (struct past_when){.kind = PAST_AT_TIME, .wall_ns = c->stamp_ns}, &index);
-    REQUIRE(code == V2_OK || lost || version_past(v)->n_gaps > 0);
+    if (!lost && version_past(v)->n_gaps == 0)
+        REQUIRE_INT(code, ==, V2_OK);
     if (code == V2_OK)
         compare_read(v, key, index, c);
 }
 
 static void read_past_of(struct replica *r)
 {
-    read_past(store_pin(r->state.store, READER));
+    read_past(store_pin(r->state.store, READER), r == m.leader ? "the leader" : "the follower");
     store_unpin(r->state.store, READER);
 }
 
@@ -342,6 +372,18 @@ static bool is_same(const struct copied *a, const struct copied *b)
         return a == b;
     return a->dir == b->dir && a->temporary == b->temporary &&
            span_eq(key_span(&a->value), key_span(&b->value));
+}
+
+static const char *describe(const struct copied *n)
+{
+    static char texts[3][200];
+    static unsigned next;
+    char *text = texts[next++ % CP_COUNT(texts)];
+    if (n == NULL)
+        return "missing";
+    snprintf(text, sizeof *texts, "%s%s", n->dir ? "a directory" : model_text(key_span(&n->value)),
+             n->temporary ? " (temporary)" : "");
+    return text;
 }
 
 /* PATH was permanent at THEN, is temporary at LAST, and has existed all the time. */
@@ -381,6 +423,11 @@ static bool belongs_to_service(const struct copied *n, const struct copy *last)
     return is_temporary(c, path_parent(path), path);
 }
 
+#define REQUIRE_OF_PATH(cond)                                                                      \
+    REQUIRE_THAT(cond, "then: %s\n  before the rollback: %s\n  after it: %s",                      \
+                 describe(find(then, path)), describe(find(before, path)),                         \
+                 describe(find(after, path)))
+
 /* The last entry has rolled KEY back to THEN. */
 static void compare_rollback(struct span key, const struct copy *then)
 {
@@ -392,18 +439,20 @@ static void compare_rollback(struct span key, const struct copy *then)
             bool stayed = is_same(find(after, path), find(before, path));
             if (path_below(key, path))
                 continue;
-            REQUIRE(stayed || all[k] != before || all[k]->node[i].temporary ||
-                    !belongs_to_service(&all[k]->node[i], before));
+            model_compares(path);
+            REQUIRE_OF_PATH(stayed || all[k] != before || all[k]->node[i].temporary ||
+                            !belongs_to_service(&all[k]->node[i], before));
             if (path_within(path, key) && was_made_temporary(then, before, path, key))
-                REQUIRE(stayed || is_same(find(after, path), find(then, path)));
+                REQUIRE_OF_PATH(stayed || is_same(find(after, path), find(then, path)));
             else if (is_below_restored(then, before, path, key))
-                REQUIRE(stayed || (is_same(find(after, path), find(then, path)) &&
-                                   (find(before, path) == NULL || !find(before, path)->temporary)));
+                REQUIRE_OF_PATH(stayed ||
+                                (is_same(find(after, path), find(then, path)) &&
+                                 (find(before, path) == NULL || !find(before, path)->temporary)));
             else if (!path_within(path, key) || is_temporary(then, path, key) ||
                      is_temporary(before, path, key))
-                REQUIRE(stayed);
+                REQUIRE_OF_PATH(stayed);
             else if (!holds_temporary(then, path) && !holds_temporary(before, path))
-                REQUIRE(is_same(find(after, path), find(then, path)));
+                REQUIRE_OF_PATH(is_same(find(after, path), find(then, path)));
         }
     }
 }
@@ -440,8 +489,10 @@ static void check_nothing_is_passed_over(struct span key, const struct copy *und
             struct span path = key_span(&n->path);
             const struct copied *then = find_permanent(both[0], path, key);
             const struct copied *now = find_permanent(both[1], path, key);
-            REQUIRE(!path_within(path, key) || is_same(then, now) ||
-                    (then == NULL && was_made_for_temporary(now)));
+            model_compares(path);
+            REQUIRE_THAT(!path_within(path, key) || is_same(then, now) ||
+                             (then == NULL && was_made_for_temporary(now)),
+                         "after the chosen entry: %s\n  now: %s", describe(then), describe(now));
         }
     }
 }
@@ -450,8 +501,9 @@ static void choose_newest(const struct version *v, struct span key, uint64_t *in
 {
     struct rollback_change r = {.tree_bytes_max = SIZE_MAX};
     struct buf cause = {0};
+    TRACE("choose the newest change of %s", model_text(key));
     if (rollback_change_newest(&r, v, key, &cause) == V2_OK) {
-        REQUIRE(r.plan.txn.then.n > 0);
+        REQUIRE_INT(r.plan.txn.then.n, >, 0);
         *index = r.before;
         if (!had_temporary_parent(past_rule_of(version_past(v), key), copy_at(r.before)))
             check_nothing_is_passed_over(key, copy_at(r.before) + 1);
@@ -476,9 +528,10 @@ static void roll_back(void)
         const struct node *n;
         size_t missing;
         struct rollback r;
+        TRACE("roll %s back to index %" PRIu64, model_text(key), index);
         rollback_plan(&r, v, key, index, SIZE_MAX, NULL);
         bool blocked = read_find(v, key, &n, &missing) == V2_NOT_DIR && r.written > 0;
-        REQUIRE(commit_txn(&r.txn) == (blocked ? V2_NOT_DIR : V2_OK));
+        REQUIRE_INT(commit_txn(&r.txn), ==, (blocked ? V2_NOT_DIR : V2_OK));
         if (r.complete && !blocked)
             compare_rollback(key, then);
         rollbacks += r.txn.then.n > 0;
@@ -515,17 +568,19 @@ static void disturb_follower(void)
 {
     struct buf snapshot = {0}, ours = {0}, theirs = {0};
     if (m.follower_is_away || draw(4) == 0) {
+        TRACE("the follower installs a snapshot");
         replica_dump(m.leader, &snapshot);
         REQUIRE(draw(2) == 0 || state_machine_unload(&m.follower->state));
         replica_install(m.follower, buf_as_span(&snapshot));
     } else {
+        TRACE("the follower restarts");
         replica_dump(m.follower, &snapshot);
         replica_free(m.follower);
         m.follower = replica_start(buf_as_span(&snapshot));
     }
     list_all(m.leader, &ours);
     list_all(m.follower, &theirs);
-    REQUIRE(span_eq(buf_as_span(&ours), buf_as_span(&theirs)));
+    REQUIRE_SPAN(buf_as_span(&ours), buf_as_span(&theirs));
     m.follower_is_away = draw(4) == 0;
     buf_fini(&snapshot);
     buf_fini(&ours);
@@ -567,12 +622,12 @@ static void run_seed(uint64_t seed)
     m.follower = replica_new();
     m.slow = store_pin(m.leader->state.store, SLOW_READER);
     take_copy(false);
-    for (unsigned i = 0; i < STEPS; i++) {
+    for (model_step = 0; model_step < STEPS; model_step++) {
         step();
         try_newest();
         read_past_of(m.leader);
         read_past_of(m.follower);
-        read_past(m.slow); /* whatever has been compacted since */
+        read_past(m.slow, "an old version"); /* whatever has been compacted since */
     }
     store_unpin(m.leader->state.store, SLOW_READER);
     replica_free(m.leader);
@@ -581,14 +636,9 @@ static void run_seed(uint64_t seed)
         mem_free(m.copy[--m.n].node);
 }
 
-int main(void)
+int main(int argc CP_UNUSED, char **argv)
 {
-    const char *only = getenv("SEED"), *count = getenv("SEEDS");
-    uint64_t seeds = count != NULL ? strtoull(count, NULL, 10) : SEEDS;
-    if (only != NULL)
-        run_seed(strtoull(only, NULL, 10));
-    for (uint64_t seed = 1; only == NULL && seed <= seeds; seed++)
-        run_seed(seed);
+    model_run_seeds(argv, SEEDS, run_seed);
     printf("model_history: %u reads of the past, %u rollbacks\n", reads, rollbacks);
     return reads > 0 && rollbacks > 0 ? 0 : 1;
 }

@@ -2,17 +2,16 @@
  * compared while they are pinned (each pin has a deep copy of the twin), expiry, publishing and
  * reclaiming at random.
  *
- *   SEED=n   that seed alone      SEEDS=n   so many seeds */
+ *   SEED=n   that seed alone, with a trace      SEEDS=n   so many seeds */
 #include "blocks.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
+#include "model_report.h"
 #include "store_look.h"
 #include "twin.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 /* One thread, which sanitizers slow down tenfold or more: they see the same code, fewer times. */
 #if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
@@ -33,8 +32,7 @@ struct pinned {
 };
 
 struct model {
-    uint64_t seed, random;
-    int step;
+    uint64_t random;
     int64_t now_ns;
     unsigned names, depth, style;
     unsigned delete_in,
@@ -44,23 +42,6 @@ struct model {
     struct twin *published; /* the twin at the last publish */
     struct pinned pin[PINS];
 };
-
-CP_PRINTF(2, 3) CP_NORETURN static void fail(const struct model *m, const char *fmt, ...)
-{
-    va_list ap;
-    va_start(ap, fmt);
-    fprintf(stderr, "model_store: SEED=%" PRIu64 ", step %d: ", m->seed, m->step);
-    vfprintf(stderr, fmt, ap);
-    fputc('\n', stderr);
-    va_end(ap);
-    abort();
-}
-
-#define REQUIRE(m, cond)                                                                           \
-    do {                                                                                           \
-        if (!(cond))                                                                               \
-            fail((m), "line %d: %s", __LINE__, #cond);                                             \
-    } while (0)
 
 static uint64_t draw(struct model *m, uint64_t below)
 {
@@ -193,53 +174,54 @@ static void draw_op(struct model *m, struct drawn *d)
 
 /* ---- comparing ---- */
 
-static void compare_view(const struct model *m, const struct node_view *v,
-                         const struct twin_node *t, bool value)
+static void compare_view(const struct node_view *v, const struct twin_node *t, bool value)
 {
-    REQUIRE(m, v->dir == t->dir);
-    REQUIRE(m, v->created == t->created);
-    REQUIRE(m, v->modified == t->modified);
-    REQUIRE(m, v->expires_ns == t->expires_ns);
-    REQUIRE(m, span_eq(v->value, span_make(t->value, value ? t->value_len : 0)));
+    REQUIRE_INT(v->dir, ==, t->dir);
+    REQUIRE_INT(v->created, ==, t->created);
+    REQUIRE_INT(v->modified, ==, t->modified);
+    REQUIRE_INT(v->expires_ns, ==, t->expires_ns);
+    REQUIRE_SPAN(v->value, span_make(t->value, value ? t->value_len : 0));
 }
 
 static void compare_result(const struct model *m, const struct store_result *r,
                            const struct twin_result *t)
 {
-    REQUIRE(m, r->code == t->code);
-    REQUIRE(m, r->index == m->twin.index);
-    REQUIRE(m, store_index(m->store) == m->twin.index);
+    model_compares(key_span(&t->path));
+    REQUIRE_INT(r->code, ==, t->code);
+    REQUIRE_INT(r->index, ==, m->twin.index);
+    REQUIRE_INT(store_index(m->store), ==, m->twin.index);
     if (r->code != V2_OK) {
-        REQUIRE(m, span_eq(r->cause, span_make(t->cause, t->cause_len)));
+        REQUIRE_SPAN(r->cause, span_make(t->cause, t->cause_len));
         return;
     }
-    REQUIRE(m, r->action == t->action);
-    REQUIRE(m, r->refresh == t->refresh);
-    REQUIRE(m, r->has_prev == t->has_prev);
-    REQUIRE(m, span_eq(r->path, key_span(&t->path)));
-    compare_view(m, &r->node, &t->node, true);
+    REQUIRE_INT(r->action, ==, t->action);
+    REQUIRE_INT(r->refresh, ==, t->refresh);
+    REQUIRE_INT(r->has_prev, ==, t->has_prev);
+    REQUIRE_SPAN(r->path, key_span(&t->path));
+    compare_view(&r->node, &t->node, true);
     if (r->has_prev)
-        compare_view(m, &r->prev, &t->prev, true);
+        compare_view(&r->prev, &t->prev, true);
 }
 
-static void compare_node(const struct model *m, const struct node *n, const struct twin_node *t)
+static void compare_node(const struct node *n, const struct twin_node *t)
 {
+    model_compares(key_span(&t->path));
     struct node_view v;
     node_view(n, &v);
-    compare_view(m, &v, t, true);
-    REQUIRE(m, n->version == t->version);
+    compare_view(&v, t, true);
+    REQUIRE_INT(n->version, ==, t->version);
     if (v.dir)
-        REQUIRE(m, node_body(n)->tree == t->tree);
+        REQUIRE_INT(node_body(n)->tree, ==, t->tree);
 }
 
 /* Walks a whole version in order: it must be the twin's array. */
-static void compare_all(const struct model *m, const struct node *root, const struct twin *t)
+static void compare_all(const struct node *root, const struct twin *t)
 {
     struct read_cursor stack[DEPTH * 4];
     struct key path[DEPTH * 4];
     int level = 0;
     size_t at = 0;
-    REQUIRE(m, node_body(root)->tree == t->tree);
+    REQUIRE_INT(node_body(root)->tree, ==, t->tree);
     read_children(&stack[0], root);
     path[0] = (struct key){0};
     while (level >= 0) {
@@ -253,17 +235,18 @@ static void compare_all(const struct model *m, const struct node *root, const st
         k.bytes[k.len] = '/';
         memcpy(k.bytes + k.len + 1, name.ptr, name.len);
         k.len = (uint8_t)(k.len + 1 + name.len);
-        REQUIRE(m, at < t->count);
-        REQUIRE(m, span_eq(key_span(&k), key_span(&t->node[at].path)));
-        compare_node(m, n, &t->node[at++]);
+        model_compares(key_span(&k));
+        REQUIRE_INT(at, <, t->count);
+        REQUIRE_SPAN(key_span(&k), key_span(&t->node[at].path));
+        compare_node(n, &t->node[at++]);
         if (node_child_count(n) > 0) {
             level++;
-            REQUIRE(m, level < (int)CP_COUNT(stack));
+            REQUIRE_INT(level, <, (int)CP_COUNT(stack));
             path[level] = k;
             read_children(&stack[level], n);
         }
     }
-    REQUIRE(m, at == t->count);
+    REQUIRE_INT(at, ==, t->count);
 }
 
 static void compare_lookups(struct model *m, const struct version *v, const struct twin *t)
@@ -273,12 +256,13 @@ static void compare_lookups(struct model *m, const struct version *v, const stru
         const struct node *n = NULL;
         struct twin_node *want;
         size_t cause = 0, want_cause = 0;
+        model_compares(key_span(&k));
         enum v2_code code = read_find(v, key_span(&k), &n, &cause);
-        REQUIRE(m, code == twin_walk(t, &k, &want, &want_cause));
+        REQUIRE_INT(code, ==, twin_walk(t, &k, &want, &want_cause));
         if (code != V2_OK)
-            REQUIRE(m, cause == want_cause);
+            REQUIRE_INT(cause, ==, want_cause);
         else if (want != NULL)
-            compare_node(m, n, want);
+            compare_node(n, want);
     }
 }
 
@@ -290,6 +274,7 @@ static void do_operation(struct model *m)
     struct store_result r;
     struct twin_result t;
     draw_op(m, &d);
+    TRACE("%s", model_op_text(&d.op));
     store_apply(m->store, &d.op, m->now_ns, &r);
     twin_apply(&m->twin, &d.op, m->now_ns, &t);
     compare_result(m, &r, &t);
@@ -298,12 +283,13 @@ static void do_operation(struct model *m)
 static void do_expiry(struct model *m)
 {
     int64_t cutoff_ns = m->now_ns - (int64_t)draw(m, 5) * S;
-    REQUIRE(m, store_next_expiry(m->store) <= twin_next_expiry(&m->twin));
+    TRACE("expire the keys that are due at %" PRId64, cutoff_ns);
+    REQUIRE_INT(store_next_expiry(m->store), <=, twin_next_expiry(&m->twin));
     for (uint64_t most = draw(m, 8); most > 0; most--) {
         struct store_result r;
         struct twin_result t;
         bool any = store_expire_next(m->store, cutoff_ns, &r);
-        REQUIRE(m, any == twin_expire(&m->twin, cutoff_ns, &t));
+        REQUIRE_INT(any, ==, twin_expire(&m->twin, cutoff_ns, &t));
         if (!any)
             break;
         compare_result(m, &r, &t);
@@ -320,6 +306,7 @@ static void twin_drop(struct twin **t)
 
 static void do_publish(struct model *m)
 {
+    TRACE("publish");
     store_publish(m->store);
     twin_drop(&m->published);
     m->published = twin_copy(&m->twin);
@@ -329,7 +316,7 @@ static void take_pin(struct model *m, unsigned i)
 {
     struct pinned *p = &m->pin[i];
     *p = (struct pinned){store_pin(m->store, i), twin_copy(m->published), -1};
-    REQUIRE(m, version_index(p->version) == m->published->index);
+    REQUIRE_INT(version_index(p->version), ==, m->published->index);
     if (chance(m, 3))
         p->long_pin = store_pin_keep(m->store, i);
 }
@@ -337,7 +324,7 @@ static void take_pin(struct model *m, unsigned i)
 static void drop_pin(struct model *m, unsigned i)
 {
     struct pinned *p = &m->pin[i];
-    compare_all(m, version_root(p->version), p->twin);
+    compare_all(version_root(p->version), p->twin);
     if (p->long_pin >= 0)
         store_pin_release(m->store, p->long_pin);
     else
@@ -349,6 +336,7 @@ static void drop_pin(struct model *m, unsigned i)
 static void do_pin(struct model *m)
 {
     unsigned i = (unsigned)draw(m, PINS);
+    TRACE("%s pin %u", m->pin[i].version == NULL ? "take" : "drop", i);
     if (m->pin[i].version == NULL)
         take_pin(m, i);
     else
@@ -367,18 +355,19 @@ static void check_reclaimed(struct model *m)
     for (int i = 0; i < PINS; i++)
         if (m->pin[i].version != NULL)
             blocks_add_version(&b, m->pin[i].version);
-    REQUIRE(m, blocks_bytes(&b) == m->store->draft.pool.live_bytes);
+    REQUIRE_INT(blocks_bytes(&b), ==, m->store->draft.pool.live_bytes);
     blocks_fini(&b);
 }
 
 static void check_versions(struct model *m)
 {
+    TRACE("compare the tree and all pinned versions");
     store_check(m->store);
-    compare_all(m, m->store->draft.root, &m->twin);
+    compare_all(m->store->draft.root, &m->twin);
     for (int i = 0; i < PINS; i++) {
         if (m->pin[i].version == NULL)
             continue;
-        compare_all(m, version_root(m->pin[i].version), m->pin[i].twin);
+        compare_all(version_root(m->pin[i].version), m->pin[i].twin);
         compare_lookups(m, m->pin[i].version, m->pin[i].twin);
     }
 }
@@ -400,18 +389,21 @@ static void step(struct model *m)
         do_pin(m);
         break;
     case 6:
+        TRACE("reclaim");
         store_reclaim(m->store, (unsigned)draw(m, 40));
         break;
     case 7:
-        if (chance(m, 2))
-            REQUIRE(m, store_burn(m->store) == ++m->twin.index);
+        if (chance(m, 2)) {
+            TRACE("skip an index");
+            REQUIRE_INT(store_burn(m->store), ==, ++m->twin.index);
+        }
         break;
     default:
         do_operation(m);
     }
-    if (m->step % 32 == 31)
+    if (model_step % 32 == 31)
         check_versions(m);
-    if (m->step % 64 == 63)
+    if (model_step % 64 == 63)
         check_reclaimed(m);
 }
 
@@ -419,7 +411,7 @@ static void run_seed(uint64_t seed)
 {
     static const unsigned names[] = {3, 8, 40, 300};
     static const unsigned rates[] = {3, 10, 40};
-    struct model m = {.seed = seed, .random = seed, .now_ns = INT64_C(1790000000) * S};
+    struct model m = {.random = seed, .now_ns = INT64_C(1790000000) * S};
     m.names = names[draw(&m, CP_COUNT(names))];
     m.depth = 1 + (unsigned)draw(&m, DEPTH - 1);
     m.style = (unsigned)draw(&m, 4);
@@ -428,7 +420,7 @@ static void run_seed(uint64_t seed)
     int steps = seed % 10 == 0 ? LONG_STEPS : STEPS;
     m.store = store_new();
     m.published = twin_copy(&m.twin);
-    for (m.step = 0; m.step < steps; m.step++)
+    for (model_step = 0; model_step < steps; model_step++)
         step(&m);
     check_versions(&m);
     for (unsigned i = 0; i < PINS; i++)
@@ -440,16 +432,9 @@ static void run_seed(uint64_t seed)
     twin_fini(&m.twin);
 }
 
-int main(void)
+int main(int argc CP_UNUSED, char **argv)
 {
-    const char *one = getenv("SEED"), *many = getenv("SEEDS");
-    if (one != NULL) {
-        run_seed(strtoull(one, NULL, 10));
-        return 0;
-    }
-    uint64_t seeds = many != NULL ? strtoull(many, NULL, 10) : SEEDS;
-    for (uint64_t seed = 1; seed <= seeds; seed++)
-        run_seed(seed);
+    uint64_t seeds = model_run_seeds(argv, SEEDS, run_seed);
     printf("model_store: %" PRIu64 " seeds, pages of %d entries\n", seeds, STORE_FANOUT);
     return 0;
 }

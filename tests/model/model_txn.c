@@ -2,17 +2,17 @@
  * all back when one is refused. Trees are small, so that operations of a list get in each other's
  * way all the time; so are the limits.
  *
- *   SEED=n   that seed alone      SEEDS=n   so many seeds */
+ *   SEED=n   that seed alone, with a trace      SEEDS=n   so many seeds */
 #include "data/store/leases.h"
 #include "data/store/read.h"
 #include "data/store/store_priv.h"
 #include "data/store/txn.h"
+#include "model_report.h"
 #include "store_look.h"
 #include "twin.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 #if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
 #define SEEDS 300
@@ -43,21 +43,12 @@ struct naive {
 };
 
 struct model {
-    uint64_t seed, random, clock_ns;
-    int step;
+    uint64_t random, clock_ns;
     struct store *store;
     struct naive naive;
-    unsigned done, refused; /* transactions */
 };
 
-#define REQUIRE(m, cond)                                                                           \
-    do {                                                                                           \
-        if (!(cond)) {                                                                             \
-            fprintf(stderr, "model_txn: SEED=%" PRIu64 ", step %d: line %d: %s\n", (m)->seed,      \
-                    (m)->step, __LINE__, #cond);                                                   \
-            abort();                                                                               \
-        }                                                                                          \
-    } while (0)
+static unsigned done, refused; /* transactions */
 
 static uint64_t draw(struct model *m, uint64_t below)
 {
@@ -134,16 +125,19 @@ static enum v2_code naive_holder(struct naive *t, const struct key *key)
 
 /* ---- comparing ---- */
 
-static void compare_result(const struct model *m, const struct store_result *r,
-                           const struct twin_result *t)
+static void compare_result(const struct store_result *r, const struct twin_result *t)
 {
-    REQUIRE(m, r->code == V2_OK && t->code == V2_OK);
-    REQUIRE(m, r->action == t->action && r->has_prev == t->has_prev);
-    REQUIRE(m, span_eq(r->path, key_span(&t->path)));
-    REQUIRE(m, r->node.created == t->node.created && r->node.modified == t->node.modified);
-    REQUIRE(m, span_eq(r->node.value, span_make(t->node.value, t->node.value_len)));
+    model_compares(key_span(&t->path));
+    REQUIRE_INT(r->code, ==, V2_OK);
+    REQUIRE_INT(t->code, ==, V2_OK);
+    REQUIRE_INT(r->action, ==, t->action);
+    REQUIRE_INT(r->has_prev, ==, t->has_prev);
+    REQUIRE_SPAN(r->path, key_span(&t->path));
+    REQUIRE_INT(r->node.created, ==, t->node.created);
+    REQUIRE_INT(r->node.modified, ==, t->node.modified);
+    REQUIRE_SPAN(r->node.value, span_make(t->node.value, t->node.value_len));
     if (r->has_prev)
-        REQUIRE(m, span_eq(r->prev.value, span_make(t->prev.value, t->prev.value_len)));
+        REQUIRE_SPAN(r->prev.value, span_make(t->prev.value, t->prev.value_len));
 }
 
 static void compare_tree(const struct model *m)
@@ -151,29 +145,36 @@ static void compare_tree(const struct model *m)
     const struct twin *t = m->naive.tree;
     struct store_stats stats;
     store_stats(m->store, &stats);
-    REQUIRE(m, store_index(m->store) == t->index);
-    REQUIRE(m, stats.files + stats.dirs == t->count);
+    REQUIRE_INT(store_index(m->store), ==, t->index);
+    REQUIRE_INT(stats.files + stats.dirs, ==, t->count);
     for (size_t i = 0; i < t->count; i++) {
         const struct twin_node *want = &t->node[i];
         struct store_op get = {.verb = OP_DELETE, .flags = OP_DIR | OP_RECURSIVE};
         struct store_result r;
         get.path = key_span(&want->path);
-        REQUIRE(m, store_judge(m->store, &get, &r) == V2_OK && r.has_prev);
-        REQUIRE(m, r.prev.dir == want->dir && r.prev.created == want->created);
-        REQUIRE(m, r.prev.modified == want->modified);
-        REQUIRE(m, span_eq(r.prev.value, span_make(want->value, want->value_len)));
+        model_compares(get.path);
+        REQUIRE_INT(store_judge(m->store, &get, &r), ==, V2_OK);
+        REQUIRE(r.has_prev);
+        REQUIRE_INT(r.prev.dir, ==, want->dir);
+        REQUIRE_INT(r.prev.created, ==, want->created);
+        REQUIRE_INT(r.prev.modified, ==, want->modified);
+        REQUIRE_SPAN(r.prev.value, span_make(want->value, want->value_len));
     }
 }
 
 static void compare_leases(struct model *m)
 {
     const struct lease_table *table = &m->store->leases;
-    REQUIRE(m, table->n == m->naive.n);
+    REQUIRE_INT(table->n, ==, m->naive.n);
     for (unsigned i = 0; i < m->naive.n; i++) {
         struct twin_lease *want = &m->naive.lease[i];
+        model_compares(key_span(&want->key));
         const struct lease *l = lease_table_find(table, key_span(&want->key));
-        REQUIRE(m, l != NULL && l->created == want->created && l->end_ns == want->end_ns);
-        REQUIRE(m, table->heap[l->at] == l && table->heap[0]->end_ns <= l->end_ns);
+        REQUIRE(l != NULL);
+        REQUIRE_INT(l->created, ==, want->created);
+        REQUIRE_INT(l->end_ns, ==, want->end_ns);
+        REQUIRE(table->heap[l->at] == l);
+        REQUIRE_INT(table->heap[0]->end_ns, <=, l->end_ns);
         naive_tidy(&m->naive, want);
         struct span rest = buf_as_span(&l->bound);
         struct lease_bound b;
@@ -182,10 +183,11 @@ static void compare_leases(struct model *m)
             struct key key = key_of(b.key);
             if (!is_there(&m->naive, &key, b.created))
                 continue;
-            REQUIRE(m, n < want->n && span_eq(b.key, key_span(&want->bound[n].key)));
-            REQUIRE(m, b.created == want->bound[n++].created);
+            REQUIRE_INT(n, <, want->n);
+            REQUIRE_SPAN(b.key, key_span(&want->bound[n].key));
+            REQUIRE_INT(b.created, ==, want->bound[n++].created);
         }
-        REQUIRE(m, n == want->n);
+        REQUIRE_INT(n, ==, want->n);
     }
 }
 
@@ -295,6 +297,28 @@ static bool keys_apart(const struct txn_list *l)
     return true;
 }
 
+static void trace_list(const char *name, const struct txn_list *l)
+{
+    for (const struct txn_op *op = l->op; op != NULL && op < l->op + l->n; op++)
+        TRACE("  %s %s%s%s", name, model_op_text(&op->op), op->lease.len > 0 ? " lease=" : "",
+              op->lease.len > 0 ? model_text(op->lease) : "");
+}
+
+static void trace_condition(const struct txn_condition *c, bool holds)
+{
+    TRACE("  if %s, which %s in the twin:", model_text(c->key), holds ? "holds" : "fails");
+    if ((c->asks & TXN_EXISTS) != 0)
+        TRACE("    exists=%d", c->exists);
+    if ((c->asks & TXN_VALUE) != 0)
+        TRACE("    value=%s", model_text(c->value));
+    if ((c->asks & TXN_CREATED) != 0)
+        TRACE("    created=%" PRIu64, c->created);
+    if ((c->asks & TXN_MODIFIED) != 0)
+        TRACE("    modified=%" PRIu64, c->modified);
+    if ((c->asks & TXN_TREE) != 0)
+        TRACE("    tree=%" PRIu64, c->tree);
+}
+
 static void draw_list(struct model *m, struct txn_list *l, struct drawn_list *d)
 {
     for (;;) {
@@ -303,10 +327,14 @@ static void draw_list(struct model *m, struct txn_list *l, struct drawn_list *d)
         for (unsigned i = 0, n = (unsigned)draw(m, OPS + 1); i < n; i++)
             draw_op(m, txn_list_add(l), &d->key[i], &d->lease[i]);
         bool apart = txn_keys_apart(l, &at);
-        REQUIRE(m, apart == keys_apart(l));
+        bool apart_in_twin = keys_apart(l);
+        if (apart != apart_in_twin)
+            trace_list("a list with", l);
+        REQUIRE_INT(apart, ==, apart_in_twin);
         if (apart)
             return;
-        REQUIRE(m, at < l->n && l->op[at].op.verb != OP_GET);
+        REQUIRE_INT(at, <, l->n);
+        REQUIRE(l->op[at].op.verb != OP_GET);
     }
 }
 
@@ -409,8 +437,14 @@ static void do_transaction(struct model *m)
     t.has_otherwise = draw(m, 2) == 0;
 
     bool hold = true;
-    for (unsigned i = 0; i < t.n_conditions; i++)
-        hold = hold && naive_holds(&m->naive, &t.condition[i]);
+    TRACE("transaction");
+    for (unsigned i = 0; i < t.n_conditions; i++) {
+        bool holds = naive_holds(&m->naive, &t.condition[i]);
+        trace_condition(&t.condition[i], holds);
+        hold = hold && holds;
+    }
+    trace_list("then", &t.then);
+    trace_list(t.has_otherwise ? "else" : "(not given) else", &t.otherwise);
     const struct txn_list *want = hold ? &t.then : &t.otherwise, *list;
     struct twin_result naive[OPS];
     struct store_result r;
@@ -418,13 +452,14 @@ static void do_transaction(struct model *m)
     /* from here on the conditions may borrow from what is gone */
     enum v2_code code =
         hold || t.has_otherwise ? naive_list(&m->naive, want, naive) : V2_TEST_FAILED;
-    REQUIRE(m, list == want);
-    REQUIRE(m, (judged == V2_OK) == (code == V2_OK));
-    REQUIRE(m, judged == code || names_above(want));
-    *(code == V2_OK ? &m->done : &m->refused) += 1;
+    REQUIRE_THAT(list == want, "the conditions %s in the twin, but not in the store",
+                 hold ? "hold" : "fail");
+    if (judged == V2_OK || code == V2_OK || !names_above(want))
+        REQUIRE_INT(judged, ==, code);
+    *(code == V2_OK ? &done : &refused) += 1;
     for (unsigned i = 0; judged == V2_OK && i < list->n; i++) {
         store_apply_txn_op(m->store, &list->op[i], NOW, &r);
-        compare_result(m, &r, &naive[i]);
+        compare_result(&r, &naive[i]);
     }
     txn_fini(&t);
 }
@@ -437,17 +472,18 @@ static void end_lease(struct model *m, struct lease *l, enum v2_action action)
     struct twin_lease *want = naive_find(&m->naive, &key);
     struct store_result r;
     struct twin_result t;
-    REQUIRE(m, want != NULL);
+    TRACE("the lease %s ends", model_text(key_span(&key)));
+    REQUIRE(want != NULL);
     for (unsigned i = 0; i < want->n; i++)
         if (twin_remove(m->naive.tree, &want->bound[i].key, want->bound[i].created, action, &t)) {
-            REQUIRE(m, store_end_lease(m->store, l, action, &r));
-            compare_result(m, &r, &t);
+            REQUIRE(store_end_lease(m->store, l, action, &r));
+            compare_result(&r, &t);
         }
     if (key.len > 1 && twin_remove(m->naive.tree, &key, want->created, action, &t)) {
-        REQUIRE(m, store_end_lease(m->store, l, action, &r));
-        compare_result(m, &r, &t);
+        REQUIRE(store_end_lease(m->store, l, action, &r));
+        compare_result(&r, &t);
     }
-    REQUIRE(m, !store_end_lease(m->store, l, action, &r));
+    REQUIRE(!store_end_lease(m->store, l, action, &r));
     *want = m->naive.lease[--m->naive.n];
 }
 
@@ -474,7 +510,7 @@ static void create_lease(struct model *m, const struct lease_op *op, const struc
         .verb = OP_PUT, .exist = OP_EXIST_NO, .path = op->key, .value = op->value};
     store_create_lease(m->store, op, NOW, m->clock_ns, &r);
     twin_apply(m->naive.tree, &create, NOW, &t);
-    compare_result(m, &r, &t);
+    compare_result(&r, &t);
     m->naive.lease[m->naive.n++] =
         (struct twin_lease){.key = *key,
                             .created = t.node.created,
@@ -495,20 +531,26 @@ static void do_lease(struct model *m)
         return;
     op.created = named != NULL && draw(m, 4) > 0 ? named->created : draw(m, 100);
     bool own = named != NULL && named->created == op.created;
+    TRACE("%s the lease %s value=%s ttl=%" PRIu32 " created=%" PRIu64,
+          op.verb == LEASE_CREATE  ? "create"
+          : op.verb == LEASE_RENEW ? "renew"
+                                   : "end",
+          model_text(op.key), model_text(op.value), op.ttl_s, op.created);
     enum v2_code code = naive_judge(m, &op, &key);
     struct lease *ends;
     struct store_result r;
-    REQUIRE(m, store_judge_lease(m->store, &op, &ends, &r) == code);
+    REQUIRE_INT(store_judge_lease(m->store, &op, &ends, &r), ==, code);
     bool ended = op.verb == LEASE_CREATE ? code == V2_OK && named != NULL
                                          : own && (code != V2_OK || op.verb == LEASE_END);
-    REQUIRE(m, (ends != NULL) == ended);
+    REQUIRE_INT((ends != NULL), ==, ended);
     if (ended)
         end_lease(m, ends, op.verb == LEASE_END ? V2_DELETE : V2_EXPIRE);
     if (code == V2_OK && op.verb == LEASE_CREATE) {
         create_lease(m, &op, &key);
     } else if (code == V2_OK && op.verb == LEASE_RENEW) {
         store_renew_lease(m->store, &op, m->clock_ns, &r);
-        REQUIRE(m, r.action == V2_RENEW && r.node.created == op.created);
+        REQUIRE_INT(r.action, ==, V2_RENEW);
+        REQUIRE_INT(r.node.created, ==, op.created);
         named->end_ns = m->clock_ns + named->ttl_s * 9 * S / 8;
     }
 }
@@ -517,10 +559,11 @@ static void do_expiry(struct model *m)
 {
     struct lease *l;
     m->clock_ns += draw(m, 4) * S;
+    TRACE("expire the leases that are due at %" PRIu64, m->clock_ns);
     while ((l = store_due_lease(m->store, m->clock_ns)) != NULL)
         end_lease(m, l, V2_EXPIRE);
     for (unsigned i = 0; i < m->naive.n; i++)
-        REQUIRE(m, m->naive.lease[i].end_ns > m->clock_ns);
+        REQUIRE_INT(m->naive.lease[i].end_ns, >, m->clock_ns);
 }
 
 /* ---- steps ---- */
@@ -534,17 +577,24 @@ static void do_plain(struct model *m)
     draw_op(m, &op, &key, &lease);
     if (op.op.verb == OP_GET)
         return;
+    TRACE("%s", model_op_text(&op.op));
     twin_apply(m->naive.tree, &op.op, NOW, &t);
-    REQUIRE(m, store_apply(m->store, &op.op, NOW, &r) == t.code);
+    REQUIRE_INT(store_apply(m->store, &op.op, NOW, &r), ==, t.code);
     if (t.code == V2_OK)
-        compare_result(m, &r, &t);
+        compare_result(&r, &t);
 }
 
-static void run_seed(uint64_t seed, unsigned *done, unsigned *refused)
+static void do_publish(struct model *m)
 {
-    struct model m = {.seed = seed, .random = seed, .store = store_new()};
+    TRACE("publish");
+    store_publish(m->store);
+}
+
+static void run_seed(uint64_t seed)
+{
+    struct model m = {.random = seed, .store = store_new()};
     m.naive.tree = mem_zalloc(sizeof *m.naive.tree);
-    for (m.step = 0; m.step < STEPS; m.step++) {
+    for (model_step = 0; model_step < STEPS; model_step++) {
         uint64_t kind = draw(&m, 16);
         if (kind < 8)
             do_transaction(&m);
@@ -555,7 +605,7 @@ static void run_seed(uint64_t seed, unsigned *done, unsigned *refused)
         else if (kind < 15)
             do_expiry(&m);
         else
-            store_publish(m.store);
+            do_publish(&m);
         compare_tree(&m);
         compare_leases(&m);
     }
@@ -563,18 +613,11 @@ static void run_seed(uint64_t seed, unsigned *done, unsigned *refused)
     store_free(m.store);
     twin_fini(m.naive.tree);
     mem_free(m.naive.tree);
-    *done += m.done;
-    *refused += m.refused;
 }
 
-int main(void)
+int main(int argc CP_UNUSED, char **argv)
 {
-    const char *one = getenv("SEED"), *many = getenv("SEEDS");
-    unsigned done = 0, refused = 0;
-    uint64_t from = one != NULL ? strtoull(one, NULL, 10) : 1;
-    uint64_t n = one != NULL ? 1 : many != NULL ? strtoull(many, NULL, 10) : SEEDS;
-    for (uint64_t seed = from; seed < from + n; seed++)
-        run_seed(seed, &done, &refused);
+    uint64_t n = model_run_seeds(argv, SEEDS, run_seed);
     printf("model_txn: %" PRIu64 " seeds, %u transactions done, %u refused\n", n, done, refused);
     return 0;
 }
