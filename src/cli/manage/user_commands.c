@@ -242,6 +242,23 @@ static int grant_rights(struct session *s, const char *name, const struct opts *
     return rc;
 }
 
+/* The server grants any name, as etcd does, because the role may be added later. The grant has
+ * succeeded by now, so a lookup that fails for another reason is no error. */
+static void warn_of_missing_roles(struct session *s, const struct opt_value *names)
+{
+    for (size_t i = 0; i < names->items_count; i++) {
+        const char *name = names->items[i];
+        struct fail f = {0};
+
+        if (find_account(s, "roles", name, NULL, &f) == -ENOENT)
+            fprintf(stderr,
+                    "Warning: there is no role %s, so it gives no permission until it is added. "
+                    "`copse role list` shows the roles.\n",
+                    name);
+        fail_fini(&f);
+    }
+}
+
 enum exit_status user_roles_run(struct session *s, const struct opts *o)
 {
     const struct opt_value *names = opts_get(o, "roles");
@@ -264,5 +281,7 @@ enum exit_status user_roles_run(struct session *s, const struct opts *o)
                         : change_roles(s, o->args[0], (const char *const *)names->items,
                                        names->items_count, &f);
 
+    if (rc == 0 && strcmp(s->command, "grant") == 0 && !session_is_etcdctl(s))
+        warn_of_missing_roles(s, names);
     return account_end(rc, &f, "User ", o->args[0], " updated");
 }
