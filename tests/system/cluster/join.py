@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # suites: quick address
 """--address and --join: a server grows into a cluster, and no host founds or joins the wrong one."""
+import hashlib
+import itertools
 import os
 import pathlib
 import shlex
@@ -12,7 +14,8 @@ import sys
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import Skipped, needs, run, wait_for
-from lib.member import Member, Proxy, copse, environment
+from lib.member import Member, Proxy, copse, environment, free_url
+from lib.positions import with_odd_one
 
 
 def port(url):
@@ -167,6 +170,49 @@ def test_a_host_of_join_that_now_serves_another_cluster_stops_nobody():
         add(first, reused)
         assert second.stop() == 0
         assert second.join(*c.all).ended() == 1 and "stop that server" in second.log()
+
+
+def found_with_absent_members(m, position):
+    """M founds another cluster, with two members that never run. The token is chosen so that its id has this POSITION among theirs."""
+    urls = [m.peer, free_url(), free_url()]
+    token = next(token for token in map(str, itertools.count())
+                 if sorted(urls, key=lambda url: hashlib.sha1((url + token).encode()).digest())[position] == m.peer)
+    m.launch(None, "--data-dir", m.data + ".other", "--initial-cluster-token", token,
+             "--initial-cluster", "%s=%s,a=%s,b=%s" % (m.name, *urls))
+    wait_for(lambda: m.read("/v2/members"), "the other cluster does not answer")
+
+
+def test_a_member_that_two_clusters_count_is_found_in_each_position():
+    """Ids decide the order of members, and follow from the ports. So each member is the shared one in turn, and it also takes each
+    position in the other cluster and in --join."""
+    with Cluster(3, member=Host) as c:
+        for m in c.all:
+            m.launch(None, "--initial-cluster", c.initial())
+        has_all(c)
+        for m in c.all:
+            assert m.stop() == 0
+        for position, shared in enumerate(c.all):
+            starting, absent = c.all[position - 1], c.all[position - 2]
+            found_with_absent_members(shared, position)
+            hosts = with_odd_one(shared.peer, absent.peer, free_url())[position]
+            known = len(starting.log())
+            assert starting.launch(None, "--join", ",".join(hosts)).ended() == 1
+            assert "%s belongs to cluster" % shared.peer in starting.log()[known:]
+            assert shared.stop() == 0
+
+
+def test_a_host_of_another_cluster_is_found_in_each_position():
+    with Cluster(3, member=Host) as c:
+        first, second, foreign = c.all
+        add(first.start(), second)
+        second.join(first).wait_healthy()
+        foreign.start()
+        for hosts in with_odd_one(foreign.peer, first.peer, free_url()):
+            assert second.stop() == 0
+            known = len(second.log())
+            second.launch(None, "--join", ",".join(hosts))
+            wait_for(lambda known=known: "server.serving" in second.log()[known:] or not second.is_running(), "the start does not end")
+            assert second.is_running() and "bootstrap.stale_list flag=join url=" + foreign.peer in second.log()[known:], hosts
 
 
 def test_a_host_without_an_address_is_not_taken_for_a_member_at_localhost():
