@@ -2,15 +2,19 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/thread.h"
 
 #include <arpa/nameser.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <resolv.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #define ANSWER_BYTES 65536
 
@@ -103,6 +107,53 @@ int dns_services(const char *name, struct dns_service **out, unsigned *n)
         *n = 0;
     }
     return rv;
+}
+
+/* A look-up cannot be cancelled, so its thread owns this, and may outlive the caller. */
+struct host_check {
+    int result_fd;
+    char host[DNS_NAME_BYTES];
+};
+
+static void *check_host(void *argument)
+{
+    struct host_check *check = argument;
+    struct addrinfo *all = NULL;
+    int rc = getaddrinfo(check->host, NULL, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &all);
+
+    if (rc == 0)
+        freeaddrinfo(all);
+    (void)send(check->result_fd, &rc, sizeof(rc), MSG_NOSIGNAL); /* fails if the caller has left */
+    close(check->result_fd);
+    mem_free(check);
+    return NULL;
+}
+
+int dns_check_host(const char *host, int wait_ms)
+{
+    int ends[2], rc = EAI_AGAIN;
+    pthread_t thread;
+
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+        return ERR_NET;
+
+    struct host_check *check = mem_alloc(sizeof(*check));
+
+    check->result_fd = ends[1];
+    snprintf(check->host, sizeof(check->host), "%s", host);
+    if (thread_start(&thread, "look-up", check_host, check, NULL) == 0) {
+        pthread_detach(thread);
+        if (poll(&(struct pollfd){.fd = ends[0], .events = POLLIN}, 1, wait_ms) != 1 ||
+            recv(ends[0], &rc, sizeof(rc), 0) != sizeof(rc))
+            rc = EAI_AGAIN;
+    } else {
+        close(ends[1]);
+        mem_free(check);
+    }
+    close(ends[0]);
+    if (rc == EAI_NONAME || rc == EAI_NODATA)
+        return ERR_NOT_FOUND;
+    return rc == 0 ? 0 : ERR_NET;
 }
 
 void dns_add_server(struct buf *out)

@@ -35,6 +35,11 @@ static const char *advice_for(const struct client *c, const struct client_reques
 
     if (of_response != NULL)
         return of_response;
+    if (fail_has(f, FAIL_NAME_SERVER))
+        return "Check the name servers in /etc/resolv.conf, and the spelling of the host name.";
+    if (fail_has(f, FAIL_PROXY))
+        return "Check the proxy. To reach the server without it, add the server's host to "
+               "no_proxy.";
     if (c->lacks_api)
         return "Give the client port in --endpoints or COPSE_ENDPOINTS. By default it is 2379, and "
                "the peer port is 2380. If the server is etcd, start it with --enable-v2.";

@@ -24,9 +24,12 @@ static int look_up(const char *record, const char *scheme, const char *domain, b
     if (rc != 0) {
         buf_printf(why, VOICE("cannot look up %s at the name server ", "lookup %s on "), name);
         dns_add_server(why);
-        buf_printf(why, rc == ERR_MALFORMED
-                            ? VOICE(": its response is malformed", ": cannot unmarshal DNS message")
-                            : ": no such host");
+        if (rc == ERR_MALFORMED)
+            buf_printf(why, VOICE(": its response is malformed", ": cannot unmarshal DNS message"));
+        else if (rc == ERR_NET && voice_get() == VOICE_PLAIN)
+            buf_lit(why, ": " DNS_SERVER_FAILS);
+        else
+            buf_lit(why, ": no such host");
     }
     for (unsigned i = 0; rc == 0 && i < n; i++) {
         buf_clear(&entry);

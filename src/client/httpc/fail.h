@@ -25,6 +25,10 @@ enum fail_cause {
     FAIL_TLS_HANDSHAKE,
     FAIL_TLS_REFUSED, /* the server wants a client certificate, or another one */
 
+    /* Only as further causes: what may be to blame in place of the server. */
+    FAIL_NAME_SERVER,
+    FAIL_PROXY, /* of the environment */
+
     /* This endpoint cannot serve the request. */
     FAIL_OTHER_CLUSTER, /* it belongs to another cluster, and has not refused the request */
     FAIL_WANTS_HTTPS,

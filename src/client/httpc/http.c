@@ -154,6 +154,7 @@ static int out_of_time(const struct http_transfer *t, const struct http_call *ca
         return 0;
     }
     f->stage = http_stage(t, CURLE_OPERATION_TIMEDOUT);
+    http_explain_delay(t, call, f);
     return ERR_NET;
 }
 

@@ -18,7 +18,7 @@ static enum fail_cause cause_of_distrust(const struct http_transfer *t)
     curl_easy_getinfo(t->easy, CURLINFO_SSL_VERIFYRESULT, &status);
     if (status < 0) /* an error code from reading the authorities, not a set of flags */
         status = 0;
-    if (strstr(t->words, "target host") != NULL)
+    if (strstr(t->words, "subject name") != NULL) /* the words after these vary */
         return FAIL_TLS_OTHER_NAME;
     if (tls_files_out_of_date((unsigned)status) || strstr(t->words, "expired") != NULL ||
         strstr(t->words, "not yet valid") != NULL)

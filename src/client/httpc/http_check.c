@@ -66,5 +66,6 @@ int http_fail_silent(const struct http_transfer *t, const struct http_call *call
     buf_printf(fail_prefixed(f), "endpoint %s no longer answers", call->endpoint);
     f->cause = FAIL_SILENT;
     f->stage = http_stage(t, CURLE_OPERATION_TIMEDOUT);
+    http_explain_delay(t, call, f);
     return ERR_NET;
 }

@@ -4,23 +4,152 @@
 #include "base/dns.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
+#include "base/num.h"
 #include "base/proto/response_head.h"
 #include "base/voice.h"
 #include "client/httpc/http_priv.h"
+#include "client/httpc/http_proxy.h"
 
 #include <errno.h>
 
-static void add_host(struct buf *b, const char *url)
+/* The shortest time after which the C library gives up on a name server. */
+#define LOOK_UP_LATE_NS ((uint64_t)NS_PER_S)
+
+static void add_part(struct buf *b, const char *url, CURLUPart which)
 {
     CURLU *u = curl_url();
-    char *host = NULL;
+    char *part = NULL;
 
-    if (u != NULL && curl_url_set(u, CURLUPART_URL, url, 0) == CURLUE_OK)
-        (void)curl_url_get(u, CURLUPART_HOST, &host, 0);
-    buf_printf(b, "%s", host != NULL ? host : "");
-    curl_free(host);
+    if (u != NULL && curl_url_set(u, CURLUPART_URL, url,
+                                  CURLU_GUESS_SCHEME | CURLU_NON_SUPPORT_SCHEME) == CURLUE_OK)
+        (void)curl_url_get(u, which, &part, CURLU_DEFAULT_PORT);
+    buf_printf(b, "%s", part != NULL ? part : "");
+    curl_free(part);
     curl_url_cleanup(u);
 }
+
+static void add_host(struct buf *b, const char *url)
+{
+    add_part(b, url, CURLUPART_HOST);
+}
+
+/* ---- what lies between us and the server ---- */
+
+static bool may_use_proxy(const struct http_call *call)
+{
+    return !call->direct && http_proxy_for(call->url)[0] != '\0';
+}
+
+/* libcurl applies no_proxy, and tells the outcome only from version 8.7 on. The port shows it. */
+static bool has_dialled_proxy(const struct http_transfer *t, const struct http_call *call)
+{
+    if (t->dialled[0] == '\0' || !may_use_proxy(call))
+        return false;
+
+    struct buf port = {0};
+
+    add_part(&port, call->url, CURLUPART_PORT);
+
+    bool is_other_port = strcmp(strrchr(t->dialled, ':') + 1, buf_cstr(&port)) != 0;
+
+    buf_fini(&port);
+    return is_other_port || http_proxy_exceptions()[0] == '\0';
+}
+
+/* "the proxy HOST:PORT of http_proxy", without the password that the variable may hold. */
+static void add_proxy(struct buf *b, const char *url)
+{
+    const char *proxy = http_proxy_for(url), *at = strrchr(proxy, '@');
+
+    buf_printf(b, "the proxy %s of %s", at != NULL ? at + 1 : proxy, http_proxy_variable(url));
+}
+
+/* For a connection that has broken or stayed silent, where the proxy or the server may be to blame.
+ */
+static void mention_proxy(const struct http_transfer *t, const struct http_call *call,
+                          struct fail *f)
+{
+    if (voice_get() != VOICE_PLAIN || t->headers_done || !has_dialled_proxy(t, call))
+        return;
+    buf_lit(&f->text, ", through ");
+    add_proxy(&f->text, call->url);
+    if (!t->sends)
+        fail_add_cause(f, FAIL_PROXY);
+}
+
+/* libcurl does not tell an unknown name from a name server that fails, so this asks once more. It
+ * keeps half of the time that the call has left for other servers. */
+static int repeat_look_up(const struct http_transfer *t, const struct http_call *call,
+                          const char *url)
+{
+    uint64_t now_ns = clock_mono_ns(&clock_system), wait_ns = LOOK_UP_LATE_NS;
+    struct buf host = {0};
+
+    if (t->look_up_ns > 0 && now_ns - t->look_up_ns >= LOOK_UP_LATE_NS)
+        return ERR_NET;
+    if (call->deadline_ns > 0)
+        wait_ns = num_min(wait_ns, num_excess(call->deadline_ns, now_ns) / 2);
+    add_host(&host, url);
+
+    int rc = dns_check_host(buf_cstr(&host), (int)(wait_ns / NS_PER_MS));
+
+    buf_fini(&host);
+    return rc;
+}
+
+/* Ends the text for a look-up of the host of URL, which has failed. */
+static void add_name_server(const struct http_transfer *t, const struct http_call *call,
+                            const char *url, struct fail *f)
+{
+    buf_printf(&f->text, VOICE(" at the name server ", " on "));
+    dns_add_server(&f->text);
+    if (voice_get() == VOICE_ETCD || repeat_look_up(t, call, url) == ERR_NOT_FOUND) {
+        buf_lit(&f->text, ": no such host");
+    } else {
+        buf_lit(&f->text, ": " DNS_SERVER_FAILS);
+        fail_add_cause(f, FAIL_NAME_SERVER);
+    }
+}
+
+/* Returns false, and leaves F as it is, unless RC means that the proxy was not reached. */
+static bool blame_proxy(const struct http_transfer *t, const struct http_call *call, CURLcode rc,
+                        long errnum, struct fail *f)
+{
+    if (voice_get() != VOICE_PLAIN || !may_use_proxy(call) ||
+        (rc != CURLE_COULDNT_RESOLVE_PROXY && rc != CURLE_COULDNT_CONNECT))
+        return false;
+    if (t->look_up_ns == 0 && t->dialled[0] == '\0') {
+        add_proxy(&f->text, call->url);
+        buf_lit(&f->text, " is not valid: write http://HOST:PORT");
+    } else if (rc == CURLE_COULDNT_RESOLVE_PROXY) {
+        buf_lit(&f->text, "cannot look up ");
+        add_proxy(&f->text, call->url);
+        add_name_server(t, call, http_proxy_for(call->url), f);
+    } else if (has_dialled_proxy(t, call)) {
+        buf_lit(&f->text, "cannot connect to ");
+        add_proxy(&f->text, call->url);
+        buf_lit(&f->text, ": ");
+        fail_add_errno(&f->text, errnum != 0 ? (int)errnum : ECONNREFUSED);
+    } else {
+        return false;
+    }
+    fail_add_cause(f, FAIL_PROXY);
+    return true;
+}
+
+void http_explain_delay(const struct http_transfer *t, const struct http_call *call, struct fail *f)
+{
+    if (voice_get() == VOICE_PLAIN && t->look_up_ns > 0 && t->dialled[0] == '\0' && !t->sends) {
+        buf_clear(&f->text);
+        buf_lit(&f->text, "the name server ");
+        dns_add_server(&f->text);
+        buf_lit(&f->text, " did not respond in time");
+        fail_add_cause(f, FAIL_NAME_SERVER);
+    }
+    mention_proxy(t, call, f);
+}
+
+/* ---- errors of libcurl ---- */
 
 /* Why the server's certificate is not taken. */
 static void add_distrust(struct http_transfer *t, const char *url, struct fail *f)
@@ -66,6 +195,10 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
     long errnum = 0;
 
     curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &errnum);
+    if (rc == CURLE_COULDNT_CONNECT && t->dial_errno != 0)
+        errnum = t->dial_errno;
+    if (blame_proxy(t, call, rc, errnum, f))
+        return;
     if (f->cause == FAIL_TLS_REFUSED && rc != CURLE_SSL_CONNECT_ERROR) {
         buf_printf(&f->text, VOICE("the server refused the TLS handshake: bad certificate",
                                    "remote error: tls: bad certificate"));
@@ -81,13 +214,12 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
         if (t->dialled[0] == '\0')
             add_host(&f->text, call->url);
         buf_printf(&f->text, VOICE(": timed out", ": i/o timeout"));
+        http_explain_delay(t, call, f);
         break;
     case CURLE_COULDNT_RESOLVE_HOST:
         buf_printf(&f->text, VOICE("cannot look up ", "dial tcp: lookup "));
         add_host(&f->text, call->url);
-        buf_printf(&f->text, VOICE(" at the name server ", " on "));
-        dns_add_server(&f->text);
-        buf_lit(&f->text, ": no such host");
+        add_name_server(t, call, call->url, f);
         break;
     case CURLE_ABORTED_BY_CALLBACK: /* note_sending */
     case CURLE_GOT_NOTHING:
@@ -115,6 +247,8 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
         buf_printf(&f->text, "%s", t->words[0] != '\0' ? t->words : curl_easy_strerror(rc));
         break;
     }
+    if (f->cause == FAIL_RESET || f->cause == FAIL_CUT)
+        mention_proxy(t, call, f);
 }
 
 /* libcurl counts what it sent, in vain or not; a write that failed has left something behind. */

@@ -24,7 +24,9 @@ struct http_transfer {
     struct http *http;
     CURL *easy;
     CURLM *multi;
-    char dialled[80];            /* first address tried in this exchange */
+    char dialled[80];            /* first address of this exchange that this host can use */
+    long dial_errno;             /* why it has failed; 0: only libcurl knows */
+    uint64_t look_up_ns;         /* when libcurl began to look up a host; 0: it has not */
     char words[CURL_ERROR_SIZE]; /* libcurl's own, on the last failure */
     struct buf head;             /* see response_head.h */
     bool headers_done;
@@ -55,6 +57,10 @@ void http_end(struct http_transfer *t);
 /* 0 if there is a response; otherwise ERR_NET, and in F why not. Before http_end. */
 int http_explain(struct http_transfer *t, const struct http_call *call, CURLcode result,
                  struct fail *f) CP_MUST_CHECK;
+/* F has the cause of a time limit that has ended the transfer. If a name server or a proxy may be
+ * to blame, this says so in its text. */
+void http_explain_delay(const struct http_transfer *t, const struct http_call *call,
+                        struct fail *f);
 /* Parts of http_begin and http_end. */
 void http_early_begin(struct http_transfer *t, const struct http_call *call);
 void http_early_end(struct http_transfer *t);

@@ -6,13 +6,16 @@
 #include <curl/curl.h>
 #include <stdlib.h>
 
-static const char *variable(const char *name, const char *other)
+static const char *variable(const char *name)
 {
     const char *text = getenv(name);
 
-    if (text == NULL || text[0] == '\0')
-        text = getenv(other);
     return text != NULL ? text : "";
+}
+
+static const char *first_set(const char *name, const char *other)
+{
+    return variable(name)[0] != '\0' ? name : other;
 }
 
 /* Whether ENTRY is HOST:PORT and names this host, or with a dot in front or not, a
@@ -55,17 +58,22 @@ static bool is_excepted(const char *url)
 
 /* Not as libcurl does: no ALL_PROXY, and HTTP_PROXY counts, unless it may be a header of a request
  * that this is a CGI program for. */
+const char *http_proxy_variable(const char *url)
+{
+    if (strncasecmp(url, "https:", 6) == 0)
+        return first_set("HTTPS_PROXY", "https_proxy");
+    return getenv("REQUEST_METHOD") == NULL ? first_set("HTTP_PROXY", "http_proxy") : "http_proxy";
+}
+
 const char *http_proxy_for(const char *url)
 {
     /* This machine is never reached through a proxy, whatever the environment says. */
     if (peer_url_is_loopback(url) || is_excepted(url))
         return "";
-    if (strncasecmp(url, "https:", 6) == 0)
-        return variable("HTTPS_PROXY", "https_proxy");
-    return variable(getenv("REQUEST_METHOD") == NULL ? "HTTP_PROXY" : "http_proxy", "http_proxy");
+    return variable(http_proxy_variable(url));
 }
 
 const char *http_proxy_exceptions(void)
 {
-    return variable("NO_PROXY", "no_proxy");
+    return variable(first_set("NO_PROXY", "no_proxy"));
 }

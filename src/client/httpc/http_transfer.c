@@ -6,6 +6,7 @@
 #include "client/httpc/http_priv.h"
 #include "client/httpc/http_proxy.h"
 
+#include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,16 +15,40 @@
 
 #define DIAL_S 30L
 
+/* Whether the error says only that this host lacks such a network, as one without IPv6 does. */
+static bool lacks_network(long errnum)
+{
+    return errnum == EAFNOSUPPORT || errnum == EADDRNOTAVAIL || errnum == ENETUNREACH;
+}
+
+/* libcurl tries each address of a name, and keeps only the last error. So the error of the address
+ * that messages name is saved before the next attempt. */
 static curl_socket_t open_socket(void *ctx, curlsocktype purpose CP_UNUSED, struct curl_sockaddr *a)
 {
     struct http_transfer *t = ctx;
     char host[NI_MAXHOST], port[NI_MAXSERV];
+    curl_socket_t fd = socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
+    int errnum = fd < 0 ? errno : 0;
 
-    if (t->dialled[0] == '\0' && getnameinfo(&a->addr, a->addrlen, host, sizeof(host), port,
-                                             sizeof(port), NI_NUMERICHOST | NI_NUMERICSERV) == 0)
+    if (t->dialled[0] != '\0' && t->dial_errno == 0)
+        curl_easy_getinfo(t->easy, CURLINFO_OS_ERRNO, &t->dial_errno);
+    if ((t->dialled[0] == '\0' || lacks_network(t->dial_errno)) &&
+        getnameinfo(&a->addr, a->addrlen, host, sizeof(host), port, sizeof(port),
+                    NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
         snprintf(t->dialled, sizeof(t->dialled),
                  a->family == AF_INET6 ? "[%.50s]:%.10s" : "%.50s:%.10s", host, port);
-    return socket(a->family, a->socktype | SOCK_CLOEXEC, a->protocol);
+        t->dial_errno = errnum;
+    }
+    return fd;
+}
+
+static int note_look_up(void *resolver CP_UNUSED, void *reserved CP_UNUSED, void *ctx)
+{
+    struct http_transfer *t = ctx;
+
+    if (t->look_up_ns == 0)
+        t->look_up_ns = clock_mono_ns(&clock_system);
+    return 0;
 }
 
 static size_t take_body(char *bytes, size_t size, size_t n, void *ctx)
@@ -177,6 +202,8 @@ static void set_up(struct http_transfer *t, const struct http_call *call)
     curl_easy_setopt(e, CURLOPT_HEADERDATA, t);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETFUNCTION, open_socket);
     curl_easy_setopt(e, CURLOPT_OPENSOCKETDATA, t);
+    curl_easy_setopt(e, CURLOPT_RESOLVER_START_FUNCTION, note_look_up);
+    curl_easy_setopt(e, CURLOPT_RESOLVER_START_DATA, t);
     if (call->body != NULL) {
         curl_easy_setopt(e, CURLOPT_POSTFIELDS, call->body);
         curl_easy_setopt(e, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body_bytes);
@@ -222,6 +249,8 @@ void http_begin(struct http_transfer *t, const struct http_call *call, struct ht
     t->sends_once = call->changes;
     t->read = t->searched = 0;
     t->dialled[0] = t->words[0] = '\0';
+    t->dial_errno = 0;
+    t->look_up_ns = 0;
     set_up(t, call);
     http_early_begin(t, call);
     set_server_name(t, call->url);

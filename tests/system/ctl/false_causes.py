@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+# suites: address
+"""A request that fails on its way names the true cause: the proxy, the name server, the certificate or the port. It runs in a
+network of its own."""
+import os
+import pathlib
+import socket
+import subprocess
+import sys
+import tempfile
+
+from lib.harness import Skipped, needs, wait_for
+from lib.member import PATIENT, environment
+from lib.mock import Mock
+from lib.own_network import NameServer, run_in_own_network
+
+DEAD = "127.0.0.1:1"
+SHORT = ["--timeout", "300ms"]
+
+
+def errors(line, *options, status=2, **variables):
+    env = {name: text for name, text in environment().items() if "proxy" not in name.lower()}
+    words = line.split()
+    at = int(words[0] == "etcdctl")
+    done = subprocess.run([os.environ["COPSE"], *words[:at], *PATIENT, *options, *words[at:]], env={**env, **variables},
+                          capture_output=True, text=True, check=False)
+    assert done.returncode and status in (None, done.returncode), done
+    return done.stderr
+
+
+def says(text, *arguments, **how):
+    """Repeats the command, because its time limits may end it early on a busy machine."""
+    return wait_for(lambda: text in (said := errors(*arguments, **how)) and said, text)
+
+
+def test_proxies_and_name_servers():
+    """One case, because the name server has one port."""
+    unwell = "at the name server 127.0.0.1:53: it does not respond, or reports a failure"
+    get = "--endpoints db.test:2379 get /k"
+    assert "/etc/resolv.conf" in says("cannot look up db.test " + unwell, get)  # nothing listens
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as silent:
+        silent.bind(("127.0.0.1", 53))
+        said = says("the name server 127.0.0.1:53 did not respond in time (http://db.test:2379)", get, *SHORT, status=4)
+        assert "Is the server running?" not in said, said
+        says(unwell, get, RES_OPTIONS="timeout:1 attempts:1")
+    names = NameServer()
+    names.unwell = True
+    says(unwell, get)
+    assert unwell in errors("--discovery-srv test get /k", status=1)
+    assert "no such host" in errors("etcdctl " + get)
+    names.unwell = False
+    names.missing = {"db.test", "proxy.test"}
+    says("cannot look up db.test at the name server 127.0.0.1:53: no such host", get, LOCALDOMAIN=".")
+    assert "no such host" in errors("--discovery-srv test get /k", status=1)
+
+    for command, scheme, variable in ("get /k", "http", "http_proxy"), ("status", "http", "HTTP_PROXY"), ("ls", "https", "https_proxy"):
+        said = errors("--endpoints %s://m.test:2379 %s" % (scheme, command), **{variable: "http://ann:secret@" + DEAD, "no_proxy": "x"})
+        assert "cannot connect to the proxy %s of %s: connection refused" % (DEAD, variable) in said, said
+        assert "no_proxy" in said and "secret" not in said and "Is the server running?" not in said, said
+    get = "--endpoints m.test:2379 get /k"
+    assert "proxy" not in errors(get, http_proxy=DEAD, no_proxy="m.test") + errors("etcdctl " + get, http_proxy=DEAD)
+    says("cannot look up the proxy proxy.test:3128 of http_proxy at the name server 127.0.0.1:53: no such host", get, status=4,
+         http_proxy="proxy.test:3128", LOCALDOMAIN=".")
+    for proxy in "htp://x:1", "http://x:port":
+        assert "the proxy %s of http_proxy is not valid" % proxy in errors(get, status=None, http_proxy=proxy)
+    with socket.create_server(("127.0.0.1", 0)) as frozen:
+        proxy = "127.0.0.1:%d" % frozen.getsockname()[1]
+        says("did not respond in time, through the proxy %s of http_proxy" % proxy, get, *SHORT, status=4, http_proxy=proxy)
+
+
+def test_a_certificate_for_another_address():
+    needs("openssl")
+    with tempfile.TemporaryDirectory() as certs:
+        subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=m -addext subjectAltName=IP:127.0.0.2 "
+                       "-keyout key.pem -out cert.pem".split(), cwd=certs, check=True, capture_output=True)
+        with Mock(lambda request: request.reply(200), tls=(certs + "/cert.pem", certs + "/key.pem")) as server:
+            said = errors("--endpoints %s --ca-file %s/cert.pem get /k" % (server.url, certs), status=4)
+    assert "valid for other names, not for 127.0.0.1" in said and "--ca-file" not in said, said
+
+
+def test_localhost_without_ipv6():
+    try:
+        pathlib.Path("/proc/sys/net/ipv6/conf/lo/disable_ipv6").write_text("1", encoding="ascii")
+    except FileNotFoundError:
+        pass  # the kernel has none
+    except OSError as error:
+        raise Skipped("IPv6 cannot be turned off") from error
+    assert "cannot connect to %s: connection refused" % DEAD in errors("--endpoints localhost:1 get /k")
+    assert "dial tcp %s: connect: connection refused" % DEAD in errors("etcdctl --endpoints localhost:1 get /k")
+
+
+if __name__ == "__main__":
+    sys.exit(run_in_own_network())
