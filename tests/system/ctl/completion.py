@@ -71,6 +71,11 @@ copse serve --config-file sett|ings.yaml
 # The key /sign/CODE/a?b has this character in place of the question mark, and CODE as its value. The offers are lines with
 # tabs between their fields, so a key is cut at those two characters.
 SIGNS = [code for code in range(1, 128) if not chr(code).isalnum() and chr(code) not in "/\n\t"]
+# What is typed, and the value of the key that Tab must make of it. The key /end/CODE/a? ends with its character.
+QUOTED = [(mark + start % code, str(code)) for mark in "\"'" for code in b" !\"$'\\`&" for start in ("/sign/%d/", "/end/%d/")] + [
+    ('"/dir/two w', "1"), ("'/dir/two w", "1"), ('/dir/two" w', "1"), ('"/dir/"t', "1"), ('"/dir/a:', "1"), ("/sign/39/a\\'", "39"),
+    ('"/sign/39/a\'', "39"), ("'/sign/34/a\"", "34"), ('"/sign/34/a\\"', "34"), ('"/sign/92/a\\\\', "92"), ("/sign/39/a'", "39"),
+    ('/sign/33/a"', "33")]
 WITHOUT_SLASH = ["ASK get di|r/"]
 
 
@@ -106,6 +111,13 @@ def press_tab(server, shell, setup, lines):
                 """Presses Tab again if it adds nothing, because the completion waits only one second for the server."""
                 return wait_for(lambda: (got := complete(typed)).rstrip() != typed.rstrip() and got, "Tab adds nothing to " + typed)
 
+            def enter(line):
+                """Returns the output. It runs on the terminal, because only there does an exclamation mark have a meaning."""
+                os.write(ours, line.encode() + b" >out 2>&1; printf '>%s' '>'\n")
+                read_until(b">>")
+                with open(home + "/out", encoding="utf-8") as out:
+                    return out.read()
+
             try:
                 os.write(ours, b"source ./rc\n")
                 read_until(b"ready>")
@@ -117,10 +129,11 @@ def press_tab(server, shell, setup, lines):
                     if got.rstrip() != line.replace("|", "") or got.endswith("/ "):
                         wrong.append((line, got))
                 assert not wrong, wrong
-                completed = {code: complete_from_server("copse --no-sync --endpoint %s get /sign/%d/" % (server.url, code)) for code in SIGNS}
-                script = "\n".join(line.replace("copse", " ".join(["copse", *PATIENT]), 1) for line in completed.values())
-                done = subprocess.run([shell[0], "-c", script], cwd=home, env=env, capture_output=True, check=False)
-                assert not {code: line for code, line in completed.items() if b"%d" % code not in done.stdout.split()}, done.stderr
+                for typed, value in [("/sign/%d/" % code, str(code)) for code in SIGNS] + QUOTED:
+                    got = complete_from_server("copse --no-sync --endpoint %s get %s" % (server.url, typed))
+                    if (said := enter(got.replace("copse", " ".join(["copse", *PATIENT]), 1))) != value + "\n":
+                        wrong.append((typed, got, said))
+                assert not wrong, wrong
             finally:
                 process.kill()
                 os.close(ours)
@@ -148,6 +161,7 @@ def main():
             Api(server.url).ask("PUT", "/v2/keys" + key, "value=1")
         for code in SIGNS:
             server.put("/sign/%d/a%%%02Xb" % (code, code), str(code))
+            server.put("/end/%d/a%%%02X" % (code, code), str(code))
         return run(args=(server,))
 
 
