@@ -135,6 +135,18 @@ def test_a_mistake_is_restored():
             assert server.get("/app/n") == "meanwhile"
 
 
+def test_an_expiry_has_no_undo():
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        put(server, "/app/k", "for ever")
+        put(server, "/app/k", "by mistake", ttl=1)
+        with Tab(server, "#/app") as page:
+            page.wait_text("expired /app/k")
+            offers = "[...document.querySelector('.transaction').querySelectorAll('button')].map(e => e.textContent).join()"
+            assert page.run(offers) == "Go back to just after this deletion"
+            page.wait_text("Undo this change")
+
+
 def test_changes_are_named_by_their_effect():
     with Member() as server:
         assert server.ask("PUT", "/v2/history/app").status == 201

@@ -10,7 +10,7 @@ import socket
 import sys
 import threading
 
-from tab import Tab, fill, go, look_at, main, put, show_short_lived
+from tab import CONFIG, Tab, fill, go, look_at, main, put, show_short_lived
 from browser import CTRL
 
 from lib.harness import wait_for
@@ -299,12 +299,54 @@ def test_filter_finds_what_was_not_read():
             page.press("/")
             page.type("web1")
             page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === 'services/,web/,web1'")
-            assert not page.run("!!document.querySelector('.more')")
+            page.wait("!document.querySelector('#search-note').textContent")
             page.press("Escape")
             page.wait("document.querySelectorAll('.row').length === 4")  # nothing stays open
             page.press("/")
             page.type("item-")
-            page.wait("!!document.querySelector('.more')", "it says that there are more")
+            page.wait_text("More keys match.")
+
+
+def find(page, text, rows, note=""):
+    """Types TEXT into the filter, and waits for the names and values of ROWS, and for a NOTE below them."""
+    page.run("document.querySelector('#filter').select()")
+    page.type(text)
+    page.wait("new RegExp(%s).test(document.querySelector('#search-note').textContent)" % json.dumps(note or "^$"))
+    page.wait("[...document.querySelectorAll('.row')].map(e => e.textContent).join() === " + json.dumps(rows))
+
+
+def test_filter_finds_values():
+    with Member() as server:
+        fill(server)
+        put(server, "/deep/_long", "x" * 200000 + "Needle")
+        put(server, '/deep/{"key":"', '{"key":"/a","value":"trap","createdIndex":1}')
+        with Tab(server, "#/app") as page:
+            page.wait_text("services/")
+            find(page, "10.0.0.7", 'app/,config…:{"host":"%s,services/,db/,primary10.0.0.7:5432' % CONFIG.partition('"host":"')[2])
+            look_at(page, "filter")
+            find(page, "needle", "deep/,_long…xxxxxxxxxxNeedle")
+            find(page, "trap", 'deep/,{"key":"…,"value":"trap","createdIndex":1}')
+            put(server, "/app/motd", "a trap")
+            server.ask("DELETE", "/v2/keys/deep?recursive=true")
+            page.wait("[...document.querySelectorAll('.row')].map(e => e.textContent).join() === 'app/,motda trap'")
+            for name in "ab":  # each byte takes six in JSON
+                assert server.ask("PUT", "/v2/keys/big/%s?raw" % name, b"\1" * 3000000).status == 201
+            find(page, "primary", "services/,db/,primary10.0.0.7:5432", "the values of only \\d+ keys")
+            look_at(page, "filter-part")
+
+
+def test_filter_finds_only_what_may_be_read():
+    with Member() as server:
+        for key in "/app/k", "/one/k", "/one/secret", "/secret/k":
+            put(server, key, "same")
+        server.enable_accounts(ann=(["/app/*", "/missing/*", "/one/k", "/one/k/below"], []))
+        with Tab(server) as page:
+            page.wait("document.activeElement.placeholder === 'User'")
+            for text, key in ("ann", "Tab"), ("annpw", "Enter"):
+                page.type(text)
+                page.press(key)
+            page.wait_text("one/")
+            find(page, "same", "app/,ksame,one/,ksame")
 
 
 def test_arrows_reach_every_key():

@@ -77,9 +77,10 @@ function drawTransaction(key, rules, changes, isCut) {
 		element.replaceWith(drawTransaction(key, rules, changes.concat(same), page.more && same.length === page.changes.length));
 	};
 	const hasMore = isCut && indexOf(changes.at(-1)) > newest.txn, onlyRemoves = !hasMore && changes.every(isRemoval);
+	const isExpiry = newest.action === 'expire'; // the server undoes no expiry
 	const element = el('div.transaction',
 		el('div.line', el('span.hint', origin(newest, last)),
-			mayWriteInside(scope) && button('undo', onlyRemoves ? 'Undo this deletion' : 'Undo this change',
+			mayWriteInside(scope) && !isExpiry && button('undo', onlyRemoves ? 'Undo this deletion' : 'Undo this change',
 				() => rollBack(scope, `change=${last}`, `Undo the change of ${scope} at index ${last}, and keep later changes?`, 'Undo')),
 			mayWriteInside(scope) && button('restore', onlyRemoves ? 'Go back to just after this deletion' : 'Go back to this version',
 				() => rollBack(scope, `to=${last}`, `Restore ${scope} to what it was at index ${last}?`, 'Restore'))),

@@ -1,13 +1,13 @@
 /* The keys: a tree of all, and a panel with one or its editor. */
-import {byId, el, ifMissing, pause, session} from './base.js';
+import {byId, count, el, ifMissing, pause, session} from './base.js';
 import {newEditor} from './editor.js';
 import {describe, expiry} from './panel.js';
 import {rights} from './rights.js';
-import {find, listRows, parentOf, readDirectory, readExpiry, search, secondsLeft, timeLeft, top, withSlash} from './tree.js';
+import {excerpt, find, listRows, parentOf, readDirectory, readExpiry, searchNames, searchValues, secondsLeft, timeLeft, top, withSlash} from './tree.js';
 
 export const NEW = 'new'; // in place of a key
 const ROW_HEIGHT = 28;
-const tree = byId('tree'), box = byId('rows'), panel = byId('panel'), filter = byId('filter');
+const tree = byId('tree'), box = byId('rows'), panel = byId('panel'), filter = byId('filter'), searchNote = byId('search-note');
 
 let key = ''; // what is shown; nothing until showKey
 let rows = [];
@@ -54,19 +54,19 @@ export const chosenNode = () => rows[chosenIndex()]?.node;
 const rowsInSight = () => Math.floor(tree.clientHeight / ROW_HEIGHT);
 
 /* So many rows and pages below the chosen one, or the last. "Show more" reads on. */
-export function nodeBelow(count, pages = 0) {
-	const i = Math.min(Math.max(chosenIndex() + count + pages * rowsInSight(), 0), rows.length - 1), {rest} = rows[i] ?? {};
+export function nodeBelow(steps, pages = 0) {
+	const i = Math.min(Math.max(chosenIndex() + steps + pages * rowsInSight(), 0), rows.length - 1), {rest} = rows[i] ?? {};
 	if (rest) readOn(rest);
 	return rows[rest ? i - 1 : i]?.node;
 }
 
 /* A key to go to leaves all rows. */
-const wantedName = () => (filter.value[0] === '/' ? '' : filter.value.toLowerCase());
+const wantedText = () => (filter.value[0] === '/' ? '' : filter.value.toLowerCase());
 
 /* Only the rows in sight are in the document. */
 function drawTree() {
 	frame = 0;
-	rows = listRows(wantedName());
+	rows = listRows(wantedText());
 	const first = Math.max(Math.floor(tree.scrollTop / ROW_HEIGHT) - 5, 0);
 	const inSight = rows.slice(first, first + rowsInSight() + 11);
 	byId('new-key').hidden = !top.children || rights.write.length === 0;
@@ -96,7 +96,7 @@ function drawNode({node, level, isOpen, position, siblings}) {
 		ariaSelected: node.key === key, ariaExpanded: isDir ? isOpen : null,
 		className: `row ${isDir ? 'dir' : ''} ${name[0] === '_' ? 'secret' : ''} ${node.removed ? 'removed' : ''}`});
 	label.textContent = isDir ? `${name}/` : name;
-	preview.textContent = editors.get(node.key)?.hasChanged ? '(not saved)' : value.slice(0, 200).replace(/\s+/g, ' ');
+	preview.textContent = editors.get(node.key)?.hasChanged ? '(not saved)' : (excerpt(node, wantedText()) || value.slice(0, 200)).replace(/\s+/g, ' ');
 	ttl.textContent = node.expires ? timeLeft(node) : '';
 	if (node.changed > drawnAt) row.animate({backgroundColor: 'var(--fresh)', offset: 0}, 1500);
 	return row;
@@ -107,13 +107,27 @@ const readOn = dir => readDirectory(dir, true).catch(ifMissing).then(draw);
 tree.onscroll = draw;
 new ResizeObserver(draw).observe(tree);
 
+let searching = null;
+
+/* Returns what the user must know about the rows that were found. */
+async function search(wanted, signal) {
+	const hasMoreNames = await searchNames(wanted, signal);
+	draw();
+	const {hasMore, searched, isCut} = await searchValues(wanted, signal);
+	return [(hasMoreNames || hasMore) && 'More keys match. Type more of the name or value.',
+		isCut && `Searched all names, but the values of only ${count(searched, 'key')}. To search all, use copse ls -r -l | grep.`].filter(Boolean).join(' ');
+}
+
 filter.oninput = async () => {
-	const name = wantedName();
+	const wanted = wantedText();
+	searching?.abort();
+	const {signal} = searching = new AbortController();
+	searchNote.textContent = wanted && 'Searching…';
 	draw();
 	await pause(300);
-	if (name !== wantedName()) return;
-	const hasMore = name && !await search(name);
-	tree.classList.toggle('more', hasMore && name === wantedName());
+	if (!wanted || signal.aborted) return;
+	const note = await search(wanted, signal).catch(error => `Only a part was searched. ${error.message}`);
+	if (!signal.aborted) searchNote.textContent = note;
 	draw();
 };
 

@@ -1,10 +1,13 @@
 /* Directories are read when they are opened; a stream of events keeps them current. */
-import {VALUE_LENGTH, address, duration, ifMissing, json, partsOf, pause, readText, readValue, request} from './base.js';
+import {VALUE_LENGTH, address, duration, ifMissing, json, parseResponse, partsOf, pause, readText, readValue, request} from './base.js';
 import {readRights, readable, rights, roots} from './rights.js';
 
 const PAGE_KEYS = 500; // at first; next pages are longer
 const LISTING_LENGTH = 8e6; // longer ones: without values
-const FOUND_KEYS = 100;
+const FOUND_KEYS = 100; // by name, and as many by value
+const SEARCHED_LENGTH = 32e6; // of the listings that one search for a value reads: 100 000 keys of 200 bytes
+const EXCERPT_LEAD = 10;
+const EXCERPT_LENGTH = 200;
 
 const nameOf = key => key.slice(key.lastIndexOf('/') + 1);
 export const parentOf = key => key.slice(0, key.lastIndexOf('/')) || '/';
@@ -35,6 +38,8 @@ export const secondsLeft = node => Math.max(Math.ceil((node.expires - performanc
 export const timeLeft = node => (secondsLeft(node) < 2 * 86400 ? `${secondsLeft(node)} s` : duration(secondsLeft(node)));
 const expiryOf = ({ttl}) => (ttl === undefined ? 0 : performance.now() + ttl * 1000);
 
+const keptValue = value => (value?.length > VALUE_LENGTH || value?.includes('\ufffd') ? undefined : value);
+
 /* Keeps what the server said of a child of DIR, unless more is known. */
 function put(dir, {key, dir: isDir = false, value, ttl, createdIndex: created, modifiedIndex: modified}) {
 	let node = dir.children.get(nameOf(key));
@@ -44,8 +49,7 @@ function put(dir, {key, dir: isDir = false, value, ttl, createdIndex: created, m
 		dir.children.set(node.name, node);
 		dir.sorted = null;
 	}
-	if (value?.length > VALUE_LENGTH || value?.includes('\ufffd')) value = undefined;
-	return Object.assign(node, {isDir, value, created, modified, expires: expiryOf({ttl})});
+	return Object.assign(node, {isDir, value: keptValue(value), created, modified, expires: expiryOf({ttl})});
 }
 
 let reading = 0;
@@ -172,22 +176,89 @@ export async function reveal(key, opens = true) {
 /* The end of FILTER must lie in the key's own name: db/ho finds /app/db/host, and db/ all in /app/db. */
 const matches = (key, filter) => !filter || key.split('/').slice(-filter.split('/').length).join('/').toLowerCase().includes(filter);
 
-/* Reads the first keys that match, wherever they are, with their values. False: there are more. */
-export async function search(filter) {
+/* The part of VALUE that begins shortly before FILTER; empty if it does not hold that. */
+function excerptOf(value, filter) {
+	const at = value.toLowerCase().indexOf(filter), start = Math.max(at - EXCERPT_LEAD, 0);
+	return at < 0 ? '' : (start > 0 ? '…' : '') + value.slice(start, start + EXCERPT_LENGTH);
+}
+
+/* The result is kept, because every frame asks. For a value that the tree does not keep, only searchValues can know it. */
+export function excerpt(node, filter) {
+	const {value, modified, hit} = node;
+	if (!filter) return '';
+	if (hit?.filter === filter && hit.modified === modified && hit.value === value) return hit.text;
+	if (value === undefined) return '';
+	node.hit = {filter, modified, value, text: excerptOf(value, filter)};
+	return node.hit.text;
+}
+
+/* Reads the first keys whose names match, wherever they are, with their values. Returns whether there are more. */
+export async function searchNames(filter, signal) {
 	let keys = roots().map(root => root.key).filter(key => key !== '/');
 	for (const {path} of roots().filter(root => root.isTree)) {
-		const response = await request(`${address(path)}?keys&raw&recursive=true&hidden`, {quiet: true});
+		const response = await request(`${address(path)}?keys&raw&recursive=true&hidden`, {quiet: true, signal});
+		const {text = ''} = await readText(response).catch(ifAbsent) ?? {};
 		/* They are escaped as in a query. */
-		if (response.ok) keys = keys.concat(new URLSearchParams(`keys=${await response.text()}`).get('keys').split(/\/?\n/));
+		keys = keys.concat(new URLSearchParams(`keys=${text}`).get('keys').split(/\/?\n/));
 	}
 	const found = keys.filter(key => matches(key, filter));
 	for (const key of found.slice(0, FOUND_KEYS)) {
+		signal.throwIfAborted();
 		const node = await reveal(key, false);
 		if (!node || node.isDir || node.value !== undefined) continue;
 		const {value, whole, index} = await readValue(key) ?? {};
 		if (whole && index === node.modified && !value.includes('\ufffd')) node.value = value;
 	}
-	return found.length <= FOUND_KEYS;
+	return found.length > FOUND_KEYS;
+}
+
+/* For catch(): a permission may name a key that does not exist, or one below a value. */
+const ifAbsent = error => (error.code === 104 ? null : ifMissing(error));
+
+/* Yields the keys of a listing as they arrive, so that no large one is held or parsed as a whole. Each step has `nodes`, and the `length` of
+ * the text that was read for it. Quotes within a JSON string are escaped, so no name or value can look like the start of a node. */
+async function* valuesIn(response) {
+	const start = '{"key":"', end = /,"createdIndex":\d+/;
+	const parse = pieces => pieces.filter(piece => piece.includes('","value":"'))
+		.map(piece => parseResponse(`${start}${piece.slice(0, piece.search(end))}${piece.match(end)}}`));
+	let rest = '';
+	for await (const part of partsOf(response)) {
+		rest += part;
+		const pieces = part.includes(start) ? rest.split(start) : [rest];
+		rest = pieces.pop();
+		yield {nodes: parse(pieces), length: part.length};
+	}
+	yield {nodes: parse(rest.split(start)), length: 0};
+}
+
+/* Returns the first keys whose values hold FILTER, the number of those that were `searched`, and whether there was too much to search all. */
+async function findValues(filter, signal) {
+	const found = [];
+	let searched = 0, left = SEARCHED_LENGTH;
+	for (const {path, isTree} of roots()) {
+		const response = await request(address(path) + (isTree ? '?recursive=true&hidden' : '?depth=0'), {quiet: true, signal});
+		if (!response.ok) await readText(response).catch(ifAbsent);
+		for await (const {nodes, length} of response.ok ? valuesIn(response) : []) {
+			searched += nodes.length;
+			found.push(...nodes.filter(said => excerptOf(said.value, filter)).slice(0, FOUND_KEYS + 1));
+			left -= length;
+			if (found.length > FOUND_KEYS || left < 0) return {found, searched, isCut: left < 0};
+		}
+	}
+	return {found, searched, isCut: false};
+}
+
+/* As searchNames, for values. The result has `hasMore`, and `searched` and `isCut` of findValues. */
+export async function searchValues(filter, signal) {
+	const {found, searched, isCut} = await findValues(filter, signal);
+	for (const said of found.slice(0, FOUND_KEYS)) {
+		signal.throwIfAborted();
+		const node = await reveal(said.key, false);
+		if (node?.modified !== said.modifiedIndex) continue;
+		node.value ??= keptValue(said.value);
+		node.hit = {filter, modified: node.modified, value: node.value, text: excerptOf(said.value, filter)};
+	}
+	return {hasMore: found.length > FOUND_KEYS, searched, isCut};
 }
 
 export let stream = null;
@@ -247,8 +318,8 @@ export function sorted(dir) {
 	return dir.sorted;
 }
 
-/* One for each node, and one ("rest") where more can be read. FILTER, in small letters, leaves nodes with such a name, what is open in them, and
- * those above them. */
+/* One for each node, and one ("rest") where more can be read. FILTER, in small letters, leaves nodes with such a name or value, what is open in
+ * them, and those above them. */
 export function listRows(filter, dir = top, level = 1, rows = []) {
 	const siblings = {size: 0};
 	for (const node of sorted(dir)) {
@@ -256,7 +327,7 @@ export function listRows(filter, dir = top, level = 1, rows = []) {
 		const row = {node, level, siblings}, below = rows.push(row);
 		if (isOpen || filter) listRows(isOpen ? '' : filter, node, level + 1, rows);
 		row.isOpen = Boolean(isOpen || rows.length > below);
-		if (isNamed || row.isOpen) row.position = ++siblings.size;
+		if (isNamed || row.isOpen || excerpt(node, filter)) row.position = ++siblings.size;
 		else rows.pop();
 	}
 	if (dir.end && !filter) {
