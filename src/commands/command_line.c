@@ -22,7 +22,7 @@ static const char *near_option(const struct opt_def *defs, size_t count, const c
     for (size_t i = 0; i < count; i++) {
         unsigned distance = spelling_distance(name, span_of(defs[i].name));
 
-        if (distance < least && defs[i].text != NULL) {
+        if (distance < least) {
             least = distance;
             nearest = defs[i].name;
         }
@@ -33,6 +33,22 @@ static const char *near_option(const struct opt_def *defs, size_t count, const c
 bool command_line_is_near_global(const char *word)
 {
     return near_option(commands_options, commands_options_count, word) != NULL;
+}
+
+static bool is_one_of(const char *word, const char *names)
+{
+    const char *start = word + strspn(word, "-");
+
+    for (struct span rest = span_of(names); rest.len > 0;) {
+        if (span_eq(span_cut(&rest, ' '), span_make(start, strcspn(start, "="))))
+            return true;
+    }
+    return false;
+}
+
+bool command_line_means_endpoints(const char *word)
+{
+    return is_one_of(word, "host port address server url");
 }
 
 /* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. WORD may be
@@ -47,8 +63,15 @@ static void add_advice(const struct session *s, const struct opts *o, const char
 
     if (s->command[0] != '\0' && commands_option_named_by(word) != NULL)
         buf_lit(why, ": it stands before the command");
-    else if (!session_is_etcdctl(s) && near != NULL)
+    else if (session_is_etcdctl(s))
+        return;
+    else if (near != NULL)
         buf_printf(why, "; did you mean --%s?", near);
+    else if (command_line_means_endpoints(word) && opts_find(o, SPAN("endpoints")) != NULL)
+        buf_lit(why, "; did you mean --endpoints HOST:PORT?");
+    else if (s->group[0] == '\0' && strcmp(s->command, "get") == 0 &&
+             is_one_of(word, "r recursive"))
+        buf_lit(why, "; `copse ls -r -l` lists a tree with its values");
 }
 
 /* Returns the first argument before `--` that is spelt like a global option, or NULL. */
@@ -108,10 +131,11 @@ bool command_line_read_leading(struct session *s, char **words, size_t count, st
     return true;
 }
 
-/* The global options that one attempt to read the words accepts. */
+/* What one attempt to read the words accepts. */
 struct reading {
     const struct opt_def *globals;
     size_t count;
+    size_t joined_words;
 };
 
 /* etcd's client passes over a global option that follows the arguments, unless the command counts
@@ -138,17 +162,6 @@ static void drop_late_globals(const struct ctl_command *c, struct opts *o)
     }
 }
 
-/* Sets the options that one such as -rf joins. */
-static void split_joined(const struct ctl_command *c, struct opts *o)
-{
-    for (size_t i = 0; i < c->defs_count; i++) {
-        if (c->defs[i].text != NULL || o->values[i].number == 0)
-            continue;
-        for (const char *letter = c->defs[i].name; *letter != '\0'; letter++)
-            o->values[opts_find(o, span_make(letter, 1)) - o->defs] = o->values[i];
-    }
-}
-
 static bool read_with(struct session *s, const struct ctl_command *c, struct reading reading,
                       char **words, size_t count, struct opts *o, struct buf *why)
 {
@@ -159,7 +172,9 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
     for (size_t i = 0; i < known; i++)
         defs[i] = i < c->defs_count ? c->defs[i] : reading.globals[i - c->defs_count];
 
-    int rc = opts_parse(o, defs, known, OPTS_ANYWHERE, syntax_of(s), words, count, why);
+    struct opts_joins joins = {c->defs_count, reading.joined_words};
+    int rc =
+        opts_parse_joined(o, defs, known, OPTS_ANYWHERE, syntax_of(s), joins, words, count, why);
 
     if (rc == 0 && session_is_etcdctl(s))
         drop_late_globals(c, o);
@@ -175,7 +190,6 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
             buf_printf(why, "%s is no option of this command", stray);
         add_advice(s, o, stray, why);
     } else {
-        split_joined(c, o);
         take_globals(s, o, c->defs_count);
     }
     o->defs = c->defs;
@@ -183,22 +197,15 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
     return rc == 0 && stray == NULL;
 }
 
-bool command_line_read(struct session *s, const struct ctl_command *c, char **words, size_t count,
-                       struct opts *o, struct buf *why)
+static bool read_first_valid(struct session *s, const struct ctl_command *c, size_t joined_words,
+                             char **words, size_t count, struct opts *o, struct buf *why)
 {
-    if (c->copse_only_defs > 0 && session_is_etcdctl(s)) {
-        struct ctl_command without = *c;
-
-        without.defs_count -= c->copse_only_defs;
-        without.copse_only_defs = 0;
-        return command_line_read(s, &without, words, count, o, why);
-    }
     if (c->last_option_yields) {
         struct ctl_command without = *c;
 
         without.defs_count--;
         without.last_option_yields = false;
-        if (command_line_read(s, &without, words, count, o, why))
+        if (read_first_valid(s, &without, joined_words, words, count, o, why))
             return true;
         opts_fini(o);
         buf_clear(why);
@@ -206,13 +213,37 @@ bool command_line_read(struct session *s, const struct ctl_command *c, char **wo
 
     /* The first valid reading counts. So `set KEY -o` and `set -o json KEY -u` have a value. */
     const struct reading readings[] = {
-        {commands_options, 0},
-        {commands_option_named_by("--output"), 1},
-        {commands_options, commands_options_count},
+        {commands_options, 0, joined_words},
+        {commands_option_named_by("--output"), 1, joined_words},
+        {commands_options, commands_options_count, joined_words},
     };
 
     for (size_t i = 0; !read_with(s, c, readings[i], words, count, o, why); i++) {
         if (session_is_etcdctl(s) || i + 1 == CP_COUNT(readings))
+            return false;
+        opts_fini(o);
+        buf_clear(why);
+    }
+    return true;
+}
+
+bool command_line_read(struct session *s, const struct ctl_command *c, char **words, size_t count,
+                       struct opts *o, struct buf *why)
+{
+    if (session_is_etcdctl(s)) {
+        struct ctl_command without = *c;
+
+        without.defs_count -= c->copse_only_defs;
+        return read_first_valid(s, &without, 0, words, count, o, why);
+    }
+
+    size_t most = 0;
+
+    for (size_t i = 0; i < count; i++)
+        most += opts_can_split(c->defs, c->defs_count, words[i]);
+    /* As few words as possible are split, because one such as -rf may be a value. */
+    for (size_t joined = 0; !read_first_valid(s, c, joined, words, count, o, why); joined++) {
+        if (joined == most)
             return false;
         opts_fini(o);
         buf_clear(why);

@@ -1,5 +1,6 @@
 /* Reads the options and arguments of a command, and refuses what the command would drop.
- * Unless the program is called etcdctl, global options may also follow the command. */
+ * Unless the program is called etcdctl, global options may also follow the command, and short
+ * options can be joined. */
 #pragma once
 
 #include "client/common/command.h"
@@ -16,3 +17,5 @@ bool command_line_read(struct session *s, const struct ctl_command *c, char **wo
 bool command_line_check(const struct session *s, const struct ctl_command *c, struct opts *o);
 /* Whether WORD may be a misspelt global option. */
 bool command_line_is_near_global(const char *word);
+/* Whether WORD is an option with which other programs name their server, such as --host. */
+bool command_line_means_endpoints(const char *word);

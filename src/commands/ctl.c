@@ -37,6 +37,7 @@ static bool is_slip(char **words, size_t count)
 bool ctl_claims(int argc, char **argv)
 {
     size_t i = 1, count = argc > 0 ? (size_t)argc : 0;
+    bool has_address = false; /* which a server may be given, too */
 
     while (i < count && argv[i][0] == '-' && argv[i][1] != '\0') {
         if (strcmp(argv[i], "--") == 0) {
@@ -46,13 +47,15 @@ bool ctl_claims(int argc, char **argv)
 
         const struct opt_def *def = commands_option_named_by(argv[i]);
 
-        if (def == NULL)
-            return is_slip(argv + i, count - i);
-        i += def->kind == OPT_BOOL || strchr(argv[i], '=') != NULL ? 1 : 2;
+        if (def == NULL && !command_line_means_endpoints(argv[i]))
+            return !has_address && is_slip(argv + i, count - i);
+        has_address = has_address || def == NULL;
+        i += (def != NULL && def->kind == OPT_BOOL) || strchr(argv[i], '=') != NULL ? 1 : 2;
     }
     if (i >= count)
         return false;
-    if (i > 1) /* a word behind options of ours is a command, be it an unknown one */
+    if (i > 1 &&
+        !has_address) /* a word behind options of ours is a command, be it an unknown one */
         return true;
     return ctl_knows(argv[i]) || (is_help(argv[i]) && i + 1 < count && ctl_knows(argv[i + 1]));
 }
@@ -88,13 +91,23 @@ static const char *meant(const struct ctl_command *group, const char *word)
         {"endpoint", "cluster-health"},
         {"undo", "rollback"},
         {"log", "history"},
+        {"tree", "ls -r -l"},
+        {"find", "ls -r -l"},
+        {"grep", "ls -r -l"},
+        {"keys", "ls -r -l"},
+        {"copy", "cp"},
+        {"rename", "mv"},
+        {"move", "mv"},
     };
     const struct ctl_command *c;
     const char *nearest = NULL;
     unsigned least = SPELLING_BYTES;
 
     for (size_t i = 0; i < CP_COUNT(synonyms); i++) {
-        if (strcmp(synonyms[i][0], word) == 0 && commands_find(group, synonyms[i][1]) != NULL)
+        char name[SPELLING_BYTES];
+
+        snprintf(name, sizeof(name), "%.*s", (int)strcspn(synonyms[i][1], " "), synonyms[i][1]);
+        if (strcmp(synonyms[i][0], word) == 0 && commands_find(group, name) != NULL)
             return synonyms[i][1];
     }
     for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
@@ -282,7 +295,14 @@ int ctl_main(int argc, char **argv)
     int status;
 
     program_heed_signals();
-    if (!command_line_read_leading(&s, argv + 1, count, &global, &why)) {
+
+    bool is_valid = command_line_read_leading(&s, argv + 1, count, &global, &why);
+
+    if (!is_valid && global.unknown != NULL && !session_is_etcdctl(&s) &&
+        command_line_means_endpoints(global.unknown)) {
+        /* The status is that of a server with a wrong flag, as without the command. */
+        status = session_fail_text(buf_cstr(&why), EXIT_CONNECTION);
+    } else if (!is_valid) {
         status = wrong_usage(&s, &why, NULL, NULL);
     } else if (global.version) {
         /* Scripts read the number behind these very words, whatever the program is called. */

@@ -85,7 +85,7 @@ static void add_option_group(struct buf *out, const struct ctl_command *c,
     size_t width = widest_spelling(c->defs, c->defs_count), count = 0;
 
     for (const struct opt_def *def = c->defs; def < c->defs + c->defs_count; def++) {
-        if (def->text == NULL || commands_option_group(c, def) != group)
+        if (commands_option_group(c, def) != group)
             continue;
         if (count++ == 0) {
             buf_char(out, '\n');

@@ -74,7 +74,6 @@ static const struct opt_def rm_defs[] = {
      .alias = "f",
      .kind = OPT_BOOL,
      .text = "succeed if the key is missing; -rf means -r -f"},
-    {.name = "rf", .alias = "fr", .kind = OPT_BOOL},
 };
 static const struct opt_def mk_defs[] = {
     {.name = "in-order",
@@ -129,7 +128,7 @@ const struct ctl_command keys_commands[] = {
      "Lists a directory, by default /, and its entries, the largest first.\n"
      "   Each figure covers all keys below, also hidden ones, but not their key history.",
      .takes = 1, .surplus = SURPLUS_REFUSED, .run = du_run, .examples = {"du", "du /app | head"}},
-    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), .copse_only_defs = 2,
+    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), .copse_only_defs = 1,
      CHANGES_KEY(.action = "delete"), .prints_event = true,
      .examples = {"rm /motd", "rm -rf /sessions/42"}},
     {"mk", "create a key, and fail if it exists", "<key> <value>",

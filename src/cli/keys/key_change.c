@@ -30,6 +30,8 @@ static enum exit_status read_value(const struct session *s, const struct opts *o
         return EXIT_FINE;
     }
 
+    session_prompt_for_input(s, "the value");
+
     int rc = file_read_fd(STDIN_FILENO, LIMIT_FORM_BYTES, value);
 
     if (rc == -EFBIG) { /* the server's error, so that scripts see the same at every size */
@@ -145,6 +147,10 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
     else if (rc != 0)
         status = is_transaction && rc == ERR_USAGE ? session_fail(&f, EXIT_ARGUMENTS)
                                                    : advice_fail(s, &f);
+    if (does(c, "delete") && fail_is_missing(&f) && strchr(key, '*') != NULL &&
+        !session_is_etcdctl(s))
+        fprintf(stderr, "Warning: nothing was removed, because * is no pattern in a key. "
+                        "`copse rm -r` removes a directory with all its keys.\n");
     fail_fini(&f);
     return status;
 }

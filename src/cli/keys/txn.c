@@ -44,7 +44,12 @@ enum exit_status txn_run(struct session *s, const struct opts *o)
 
     struct http_reply reply = {0};
     struct fail f = {0};
-    json_t *body = read_body(o->args_count > 0 ? o->args[0] : "-");
+    const char *name = o->args_count > 0 ? o->args[0] : "-";
+
+    if (strcmp(name, "-") == 0)
+        session_prompt_for_input(s, "the transaction");
+
+    json_t *body = read_body(name);
 
     if (body == NULL)
         return EXIT_ARGUMENTS;

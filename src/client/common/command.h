@@ -26,8 +26,6 @@ struct ctl_command {
     const char *text;      /* one line */
     const char *arguments; /* in the usage line */
     const char *description;
-    /* A boolean option without a text, such as -rf, joins the options of its letters. Help,
-     * completion and suggestions leave it out. */
     const struct opt_def *defs;
     size_t defs_count;
     size_t copse_only_defs; /* so many of the last `defs` do not exist under the name etcdctl */

@@ -33,11 +33,29 @@ static const struct opt_def *find_in(const struct opt_def *defs, size_t count, s
     return NULL;
 }
 
-const struct opt_def *opts_named_by(const struct opt_def *defs, size_t count, const char *word)
+static struct span name_in(const char *word)
 {
     struct span rest = span_of(word + (word[1] == '-' ? 2 : 1));
 
-    return find_in(defs, count, span_cut(&rest, '='));
+    return span_cut(&rest, '=');
+}
+
+const struct opt_def *opts_named_by(const struct opt_def *defs, size_t count, const char *word)
+{
+    return find_in(defs, count, name_in(word));
+}
+
+bool opts_can_split(const struct opt_def *defs, size_t count, const char *word)
+{
+    struct span letters = word[0] == '-' ? name_in(word) : SPAN("");
+
+    for (size_t i = 0; i < letters.len; i++) {
+        const struct opt_def *def = find_in(defs, count, span_make(letters.ptr + i, 1));
+
+        if (def == NULL || def->kind != OPT_BOOL)
+            return false;
+    }
+    return letters.len > 1;
 }
 
 const struct opt_def *opts_find(const struct opts *o, struct span name)
@@ -231,8 +249,28 @@ static uint64_t bit_of_arg(size_t at)
     return at < 64 ? UINT64_C(1) << at : 0;
 }
 
+static int set_joined(struct opts *o, const struct flags *f, struct buf *why)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < f->name.len; i++) {
+        struct span letter = span_make(f->name.ptr + i, 1);
+
+        rc = set_value(o, opts_find(o, letter), letter, f->value, why);
+    }
+    return rc;
+}
+
 int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, enum opts_place place,
                enum opts_syntax syntax, char **words, size_t count, struct buf *why)
+{
+    return opts_parse_joined(o, defs, defs_count, place, syntax, (struct opts_joins){0}, words,
+                             count, why);
+}
+
+int opts_parse_joined(struct opts *o, const struct opt_def *defs, size_t defs_count,
+                      enum opts_place place, enum opts_syntax syntax, struct opts_joins joins,
+                      char **words, size_t count, struct buf *why)
 {
     char **after_bool = NULL; /* the word that follows the last boolean option */
 
@@ -247,21 +285,25 @@ int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, en
         }
 
         const struct opt_def *def = f.kind == FLAGS_FLAG ? find_def(o, place, f.name) : NULL;
+        bool is_joined = f.kind == FLAGS_FLAG && def == NULL && joins.words > 0 &&
+                         opts_can_split(defs, joins.defs_count, f.word);
 
-        if (f.kind == FLAGS_ARGUMENT || (def == NULL && o->args_count > 0)) {
+        if (f.kind == FLAGS_ARGUMENT || (def == NULL && !is_joined && o->args_count > 0)) {
             o->follows_bool |= f.next - 1 == after_bool ? bit_of_arg(o->args_count) : 0;
             o->args[o->args_count++] = f.word;
             f.only_arguments = f.only_arguments || place == OPTS_LEADING;
             continue;
         }
-        if (def == NULL)
+        if (is_joined)
+            joins.words--;
+        else if (def == NULL)
             return no_option(o, &f, why);
-        if (def->kind != OPT_BOOL && !flags_take_value(&f))
+        else if (def->kind != OPT_BOOL && !flags_take_value(&f))
             return no_value(o, def, f.name, why);
         if (f.value == NULL)
             after_bool = f.next;
 
-        int rc = set_value(o, def, f.name, f.value, why);
+        int rc = is_joined ? set_joined(o, &f, why) : set_value(o, def, f.name, f.value, why);
 
         if (rc != 0)
             return rc;

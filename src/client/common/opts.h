@@ -64,6 +64,18 @@ enum opts_place {
  * WHY; O is to be finished in both cases. */
 int opts_parse(struct opts *o, const struct opt_def *defs, size_t defs_count, enum opts_place place,
                enum opts_syntax syntax, char **words, size_t count, struct buf *why) CP_MUST_CHECK;
+/* Which words may join options, as -rf does for -r -f. */
+struct opts_joins {
+    size_t defs_count; /* so many of the first options can be joined */
+    size_t words;      /* so many of the first words that can be split are */
+};
+
+/* Whether each letter of WORD is a boolean option of DEFS. */
+bool opts_can_split(const struct opt_def *defs, size_t count, const char *word);
+/* The same as opts_parse, and splits words that are no option as JOINS allows. */
+int opts_parse_joined(struct opts *o, const struct opt_def *defs, size_t defs_count,
+                      enum opts_place place, enum opts_syntax syntax, struct opts_joins joins,
+                      char **words, size_t count, struct buf *why) CP_MUST_CHECK;
 void opts_fini(struct opts *o);
 /* Appends the error for WORD. It leaves out a value after `=`, which may be a password. */
 void opts_add_unknown(struct buf *why, const char *word);

@@ -219,6 +219,26 @@ static enum exit_status sync_endpoints(struct session *s)
     return status;
 }
 
+/* A URL from a script for curl has this path. Requests succeed with it, but for other keys. */
+static void warn_of_keys_path(const struct session *s)
+{
+    static const char keys[] = "/v2/keys";
+
+    for (size_t i = 0; i < s->client.endpoints.count && !session_is_etcdctl(s); i++) {
+        const char *path = strstr(s->client.endpoints.items[i].path, keys);
+        struct span below = span_of(path != NULL ? path + strlen(keys) : "");
+
+        if (path == NULL || (below.len > 0 && below.ptr[0] != '/'))
+            continue;
+        while (below.len > 0 && below.ptr[below.len - 1] == '/')
+            below.len--;
+        fprintf(stderr,
+                "Warning: remove %s from the endpoint. With it, /a means the key %.*s%s/a.\n", path,
+                (int)below.len, below.ptr, keys);
+        return;
+    }
+}
+
 static void take_given_endpoints(struct client *c)
 {
     endpoints_shuffle(&c->endpoints);
@@ -254,6 +274,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
     struct http_tls tls = tls_of(s, &left_out);
 
     tell_left_out(s, &left_out);
+    warn_of_keys_path(s);
     take_given_endpoints(&s->client);
     s->client.http = http_new(&tls);
     s->client.seeks_live = opts_flag(s->global, "no-sync") && !session_is_etcdctl(s);
@@ -425,6 +446,13 @@ void session_point_to_help(const struct session *s)
 {
     fprintf(stderr, "`%s %s%s%s%s--help` lists the options.\n", s->program, s->group,
             s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
+}
+
+void session_prompt_for_input(const struct session *s, const char *what)
+{
+    if (!session_is_etcdctl(s) && isatty(STDIN_FILENO))
+        fprintf(stderr,
+                "Reading %s from the terminal. End it with Ctrl-D, or cancel with Ctrl-C.\n", what);
 }
 
 static void on_interrupt(int sig CP_UNUSED)

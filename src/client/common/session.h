@@ -87,3 +87,7 @@ void session_point_to_help(const struct session *s);
 
 /* Ctrl-C ends the process with status 0 from now on. */
 void session_end_at_interrupt(void);
+
+/* Call this before standard input is read to its end. On a terminal it says that the command waits
+ * for WHAT, such as "the value", because silence looks like a server that hangs. */
+void session_prompt_for_input(const struct session *s, const char *what);

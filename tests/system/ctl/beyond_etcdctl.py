@@ -56,7 +56,7 @@ def test_rm_force_accepts_only_a_missing_key(m):
         closed.ctl("user", "add", "root:pw")
         closed.ctl("auth", "enable")
         assert "110: " in closed.ctl("-u", "root:wrong", "rm", "-f", "/no", status=4).stderr
-    for line in "rm -rr /force", "rm -rfv /force", "ls -rl":
+    for line in "rm -rx /force", "rm -rfv /force", "ls -rf":
         assert "unknown option" in m.ctl(*line.split(), status=1).stderr
     for option in "-f", "--force", "-rf", "-fr":
         assert etcdctl(m, "rm", option, "/force/dir/k").returncode == etcdctl(m, "rm", "/force/dir/k", option).returncode == 1

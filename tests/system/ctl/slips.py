@@ -4,7 +4,9 @@
 mkdir -p, and input that is too long."""
 import json
 import os
+import pty
 import re
+import select
 import subprocess
 import sys
 import tempfile
@@ -12,7 +14,7 @@ import threading
 
 from lib.background import Background
 from lib.harness import PATIENCE_S, run
-from lib.member import Member, environment
+from lib.member import Member, copse, environment
 from lib.mock import Mock
 from lib.plain_program import plain_program
 
@@ -43,6 +45,65 @@ def test_a_word_in_the_place_of_standard_input_gets_a_warning(m):
         assert m.get("/w") == word and not m.ctl("set", "/w", "--", word, input="text").stderr
     assert not etcdctl(m, "set", "/w", "-", input="text").stderr
     assert not subprocess.run(m.ctl_words("set", "/w", "-"), stdin=subprocess.DEVNULL, capture_output=True, env=environment(), check=True).stderr
+
+
+def test_a_star_is_no_pattern(m):
+    m.put("/sessions/1")
+    for env in environment(), environment(COPSE_FENCE="/sessions/1@%d" % m.index()):
+        check_warning(m.ctl("rm", "-rf", "/sessions/*", env=env), "* is no pattern")
+    assert "* is no pattern" in m.ctl("rm", "/sessions/*", status=4).stderr and m.node("/sessions/1")
+    m.put("/sessions/*")
+    assert not m.ctl("rm", "-rf", "/sessions/*").stderr and m.node("/sessions/1")
+
+
+def test_an_endpoint_with_the_path_of_the_keys_gets_a_warning(m):
+    for path, key in ("/v2/keys", "/v2/keys/a"), ("/v2/keys/", "/v2/keys/a"), ("/v2/keys/app", "/app/v2/keys/a"):
+        check_warning(m.ctl("--endpoints", m.url + path, "set", "/a", path), "%s from the endpoint. With it, /a means the key %s." % (path, key))
+        assert m.get(key) == path
+    assert not etcdctl(m, "--endpoints", m.url + "/v2/keys", "get", "/a").stderr
+
+
+def test_a_command_says_that_it_waits_for_the_terminal(m):
+    for words, typed in ("set /typed", b"text\n"), ("txn", b'{"then": [{"action": "set", "key": "/t", "value": "1"}]}\n'):
+        ours, theirs = pty.openpty()
+        with subprocess.Popen(m.ctl_words(*words.split()), stdin=theirs, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+                              env=environment()) as client, open(ours, "wb", buffering=0) as keyboard:
+            os.close(theirs)
+            assert select.select([client.stderr], [], [], PATIENCE_S)[0] and "Ctrl-D" in client.stderr.readline()
+            keyboard.write(typed + b"\x04")
+            assert client.wait(PATIENCE_S) == 0 and not client.stderr.read()
+    assert m.get("/typed") == "text\n" and not m.ctl("set", "/typed", input="piped").stderr
+
+
+def test_words_of_other_programs_point_to_ours(m):
+    for line in "--host h get /a", "--host=h --port 1 ls", "--no-sync --address h:1 member list":
+        status, text = copse(*line.split())
+        assert status == 2 and re.fullmatch(r"Error:  unknown option --\w+; did you mean --endpoints HOST:PORT\?\n", text), (status, text)
+    assert "--endpoints" in m.ctl("get", "--host", "h", "/a", status=1).stderr and "--address" in copse("--host", "h")[1]
+    for word, meant in {**dict.fromkeys(["tree", "find", "grep", "keys"], "ls -r -l"), "copy": "cp", "rename": "mv"}.items():
+        assert "did you mean %s?" % meant in m.ctl(word, "/", status=3).stderr
+    for line in "get -r /", "get / --recursive":
+        assert "`copse ls -r -l`" in m.ctl(*line.split(), status=1).stderr
+
+
+def test_short_options_can_be_joined(m):
+    after = m.put("/joined/d/k", "v")
+    for line in "-lr /joined", "/joined -rl", "-rl -o simple /joined", "-qr /joined -ll", "/joined -lr true":
+        assert m.ctl("ls", *line.split()).stdout == m.ctl("ls", "-l", "-r", "/joined").stdout, line
+    with Background(m.ctl_words("watch", "-rf", "--after-index", str(after), "/joined")) as client:
+        for value in "first", "second":
+            m.put("/joined/d/k", value)
+            client.says(value)
+    for line, unknown in ("-lh", "-lh"), ("-lo json", "-lo"), ("-lr --nope", "--nope"):
+        assert "unknown option %s\n" % unknown in m.ctl("ls", *line.split(), status=1).stderr
+    assert "not defined: -lr" in copse("etcdctl", "ls", "-lr")[1]
+    assert m.ctl("set", "/joined/v", "-rf").stdout == "-rf\n"
+    m.ctl("rm", "--with-value", "-rf", "-fr", "/joined/v")
+    assert not m.node("/joined/v")
+    assert "108: " in m.ctl("rm", "-dir", "/joined", status=4).stderr
+    assert "102: " in m.ctl("rm", "-rf=false", "/joined", status=4).stderr
+    m.ctl("rm", "--rf", "/joined")
+    assert not m.node("/joined")
 
 
 def test_get_warns_of_bytes_that_it_cannot_print(m):
