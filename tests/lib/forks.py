@@ -108,7 +108,7 @@ def _serve(words, env, cwd, streams, timeout):
 def run(words, env=None, cwd=None, input=None, text=True, timeout=180):  # pylint: disable=redefined-builtin
     """As subprocess.run with capture_output, for the program WORDS[0]; it has nothing to read without INPUT."""
     env = environment(words[1:], env)
-    is_server = "serve" in words[1:2]
+    is_server = "serve" in words[1:2] and "--print-config" not in words
     if not is_server and not _can_fork(words[0], env):
         return subprocess.run(words, env=env, cwd=cwd, input=input or ("" if text else b""), capture_output=True, text=text, timeout=timeout,
                               check=False)

@@ -118,6 +118,14 @@ def test_import_deletes_in_each_exported_directory_and_nowhere_else(m):
         assert stored(m, "/i") == kept, directories
 
 
+def test_import_does_not_empty_a_directory_whose_keys_were_renamed(m):
+    before = {"/r/odd/k": "1", "/r/a/k": "2", "/r/b/k": "3"}
+    store(m, before)
+    for directories in with_odd_one("/r/odd", "/r/a", "/r/b"):
+        renamed = m.ctl("export", *directories).stdout.replace('"key":"/r/odd', '"key":"/r/new')
+        assert "would empty /r/odd" in m.ctl("import", "--delete", input=renamed, status=1).stderr and stored(m, "/r") == before
+
+
 def test_import_writes_nothing_if_a_line_is_bad(m):
     store(m, {"/l/file": "1"})
     good = '{"key":"/l/a","value":"1"}', '{"key":"/l/z","value":"1"}'
