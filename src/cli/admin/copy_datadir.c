@@ -8,6 +8,7 @@
 #include "cluster/recovery/read_snapshot_file.h"
 #include "cluster/state/state_machine.h"
 #include "data/codec/dump.h"
+#include "data/store/account.h"
 #include "data/store/read.h"
 #include "storage/disk/wal.h"
 
@@ -26,8 +27,9 @@
 #define TERM_GAP 1000000
 
 struct copying {
-    const struct copy_conf *conf;
-    struct copy_info *info;
+    const struct copy_conf *conf; /* of the call that is under way */
+    struct copy_info info;
+    struct cluster_time time;
     struct state_machine *state;
     struct log_entries log;
     struct snapshot_mark mark; /* of what is written */
@@ -35,7 +37,7 @@ struct copying {
 
 static void take(struct copying *c, struct load_result *r)
 {
-    c->log.end.base_index = c->info->snapshot_index = r->head.raft_index;
+    c->log.end.base_index = c->info.snapshot_index = r->head.raft_index;
     c->log.end.base_term = r->head.raft_term;
     c->log.last_stamp_ns = r->head.time_ns;
     state_machine_restore(c->state, r, &c->mark);
@@ -108,9 +110,9 @@ static int gather_log(struct copying *c, struct err *e)
                             .ctx = c};
     struct wal_info info;
     int rv = wal_look(&look, &info, e);
-    c->info->is_salvaged =
+    c->info.is_salvaged =
         rv == ERR_CORRUPT && c->conf->salvage && log_after_snapshot_last(&c->log.end) > 0;
-    if (c->info->is_salvaged)
+    if (c->info.is_salvaged)
         return 0;
     if (rv == 0 && info.fresh)
         rv = err_set(e, -ENOENT, "there is no write-ahead log in %s", c->conf->from_wal);
@@ -151,7 +153,7 @@ static void apply_log(struct copying *c)
     if (c->conf->raise_index)
         state_machine_raise(c->state, INDEX_GAP);
     state_machine_publish(c->state);
-    c->info->entries = c->log.n;
+    c->info.entries = c->log.n;
 }
 
 /* The members of the new cluster in place of those of the old one. Its configuration is as old as
@@ -215,11 +217,11 @@ static int write_snapshot(struct copying *c, struct err *e)
     const struct version *v;
     int pin;
     struct dump *dump = state_machine_dump(c->state, &c->mark, &v, &pin);
-    c->info->index = version_index(v);
+    c->info.index = version_index(v);
     uint64_t hash = data_hash_numbers(version_index(v), c->mark.index, c->mark.term, 0);
-    c->info->hash = data_hash_tree(hash, version_root(v), false);
+    c->info.hash = data_hash_tree(hash, version_root(v), false);
     if (c->conf->etcd != NULL)
-        c->info->hash = data_hash_span(c->info->hash, buf_as_span(&c->conf->etcd->text));
+        c->info.hash = data_hash_span(c->info.hash, buf_as_span(&c->conf->etcd->text));
     int rv =
         write_lines(c, dump, (struct snapfile_id){.index = c->mark.index, .term = c->mark.term}, e);
     dump_free(dump);
@@ -285,7 +287,7 @@ static int read_datadir(struct copying *c, struct err *e)
     return rv;
 }
 
-static int copy(struct copying *c, struct err *e)
+static int read_state(struct copying *c, struct err *e)
 {
     int rv = 0;
     if (c->conf->loaded != NULL)
@@ -304,22 +306,53 @@ static int copy(struct copying *c, struct err *e)
         return err_set(e, ERR_CORRUPT,
                        "the backup has changed since it was made, or is a mix of two; remove it, "
                        "and copy it again");
-    rv = replace_members(c, e);
-    if (rv == 0)
-        rv = write_snapshot(c, e);
-    return rv == 0 ? write_log(c, e) : rv;
+    return 0;
 }
 
-int copy_state(const struct copy_conf *conf, struct copy_info *info, struct err *e)
+int copy_read(const struct copy_conf *conf, struct copying **out, struct err *e)
 {
-    struct cluster_time time = {.at_ns = 0};
-    struct copying c = {.conf = conf, .info = info, .state = mem_zalloc(sizeof(*c.state))};
-    *info = (struct copy_info){0};
-    state_machine_init(c.state, conf->cluster_id, &time, LIMIT_HISTORY_EVENTS, LIMIT_HISTORY_BYTES);
-    int rv = copy(&c, e);
-    info->last_index = c.state->index;
-    log_entries_fini(&c.log);
-    state_machine_fini(c.state);
-    mem_free(c.state);
+    struct copying *c = mem_zalloc(sizeof(*c));
+    c->conf = conf;
+    c->state = mem_zalloc(sizeof(*c->state));
+    state_machine_init(c->state, 0, &c->time, LIMIT_HISTORY_EVENTS, LIMIT_HISTORY_BYTES);
+    int rv = read_state(c, e);
+    c->info.last_index = c->state->index;
+    if (rv != 0)
+        copy_free(c);
+    *out = rv == 0 ? c : NULL;
     return rv;
+}
+
+struct copy_contents copy_contents(const struct copying *c)
+{
+    struct store_stats stats;
+    store_stats(c->state->store, &stats);
+    return (struct copy_contents){.keys = stats.files,
+                                  .wall_ns = c->log.last_stamp_ns + c->state->clocks.wall_ns,
+                                  .has_auth = accounts_enabled(store_accounts(c->state->store)),
+                                  .members = &c->state->members.table};
+}
+
+int copy_write(struct copying *c, const struct copy_conf *conf, struct copy_info *info,
+               struct err *e)
+{
+    c->conf = conf;
+    c->state->cluster_id = conf->cluster_id;
+    int rv = replace_members(c, e);
+    if (rv == 0)
+        rv = write_snapshot(c, e);
+    if (rv == 0)
+        rv = write_log(c, e);
+    *info = c->info;
+    return rv;
+}
+
+void copy_free(struct copying *c)
+{
+    if (c == NULL)
+        return;
+    log_entries_fini(&c->log);
+    state_machine_fini(c->state);
+    mem_free(c->state);
+    mem_free(c);
 }

@@ -8,6 +8,7 @@
 #include "base/progress_line.h"
 #include "cli/admin/etcd_record.h"
 #include "cluster/membership/initial_cluster.h"
+#include "cluster/membership/member_table.h"
 #include "data/codec/load.h"
 #include "storage/disk/diskio.h"
 
@@ -42,6 +43,23 @@ struct copy_info {
     bool is_salvaged; /* the log was taken only up to some damage */
 };
 
-/* All is durable on 0, except the names of TO's directories themselves. Every entry is taken,
- * acknowledged or not. After a failure what is in TO is of no use. */
-int copy_state(const struct copy_conf *conf, struct copy_info *info, struct err *e) CP_MUST_CHECK;
+/* What was read. */
+struct copy_contents {
+    uint64_t keys;
+    int64_t wall_ns; /* when the data was saved, or last changed */
+    bool has_auth;
+    const struct member_table *members; /* the old ones; valid until copy_write or copy_free */
+};
+
+struct copying;
+
+/* Reads the source of CONF into memory, and needs neither its target nor its ids. Every entry is
+ * taken, acknowledged or not. *OUT is NULL on failure. */
+int copy_read(const struct copy_conf *conf, struct copying **out, struct err *e) CP_MUST_CHECK;
+struct copy_contents copy_contents(const struct copying *c);
+/* Call it once. All is durable on 0, except the names of TO's directories themselves. After a
+ * failure what is in TO is of no use. */
+int copy_write(struct copying *c, const struct copy_conf *conf, struct copy_info *info,
+               struct err *e) CP_MUST_CHECK;
+/* NULL is fine. */
+void copy_free(struct copying *c);

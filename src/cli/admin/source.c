@@ -16,6 +16,7 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 /* ---- what it is ---- */
@@ -84,6 +85,15 @@ int source_check_snapshot(const char *path, const struct snapfile_id *id,
     struct snapload what = {
         .io = &diskio_system, .path = path, .id = id, .progress = on_check_progress, .ctx = &line};
     return snapshot_file_check(&what, out, bytes, e);
+}
+
+void source_add_time(struct buf *out, int64_t wall_ns)
+{
+    char text[sizeof("2026-12-31 23:59 UTC")];
+    struct tm utc;
+    bool is_known = gmtime_r(&(time_t){wall_ns / NS_PER_S}, &utc) != NULL &&
+                    strftime(text, sizeof(text), "%F %R UTC", &utc) > 0;
+    buf_span(out, span_of(is_known ? text : "an unknown time"));
 }
 
 /* ---- etcd's ---- */
@@ -164,15 +174,34 @@ int source_read_etcd(struct source *s, bool summary, struct load_result *out, st
 
 /* ---- into a new directory ---- */
 
-static int write_target(const struct source *s, struct copy_conf *conf, bool restores,
-                        const char *dir, const char *log, struct copy_info *info, struct err *e)
+/* Names the files of a source that is not etcd's in CONF. They are valid until datadir_close. */
+static int name_files(const struct source *s, struct copy_conf *conf, struct datadir *from,
+                      struct err *e)
+{
+    long holder;
+    int rv = 0;
+    if (s->kind == SOURCE_FILE && strcmp(s->command, "restore") == 0)
+        conf->snapshot = s->path;
+    else
+        rv = datadir_look(from, s->path, &holder, e);
+    conf->from_wal = s->wal_dir != NULL ? s->wal_dir : from->wal;
+    conf->from_snap = from->snap;
+    return rv;
+}
+
+static int write_target(struct source *s, struct copy_conf *conf, bool restores, const char *dir,
+                        const char *log, struct copy_info *info, struct err *e)
 {
     struct target to;
     int rv = target_begin(&to, dir, log, restores, e);
     conf->to_wal = to.wal;
     conf->to_snap = to.snap;
+    if (rv == 0 && s->read == NULL)
+        rv = copy_read(conf, &s->read, e);
     if (rv == 0)
-        rv = copy_state(conf, info, e);
+        rv = copy_write(s->read, conf, info, e);
+    copy_free(s->read);
+    s->read = NULL;
     progress_line_clear(conf->progress);
     if (rv == 0 && restores)
         rv = founding_id_write(to.data.path, info->hash, e);
@@ -190,20 +219,16 @@ int source_copy(struct source *s, struct copy_conf conf, const char *dir, const 
     bool restores = strcmp(s->command, "restore") == 0;
     struct load_result loaded = {.store = NULL};
     struct datadir from = {.n_locks = 0};
-    long holder;
     int rv = 0;
     progress_line_part(s->line, 0, COPY_READ_PERCENT);
+    conf.from_wal = s->wal_dir;
     if (s->kind == SOURCE_ETCD && conf.loaded == NULL) {
         rv = source_read_etcd(s, restores, &loaded, e);
         conf.loaded = &loaded;
-    } else if (s->kind == SOURCE_FILE && restores) {
-        conf.snapshot = s->path;
-    } else if (s->kind != SOURCE_ETCD) {
-        rv = datadir_look(&from, s->path, &holder, e);
+    } else if (s->kind != SOURCE_ETCD && s->read == NULL) {
+        rv = name_files(s, &conf, &from, e);
     }
     conf.io = &diskio_system;
-    conf.from_wal = s->wal_dir != NULL ? s->wal_dir : from.wal;
-    conf.from_snap = from.snap;
     conf.progress = s->line;
     conf.salvage = s->salvage;
     if (rv == 0)
@@ -224,6 +249,20 @@ static void on_damaged(const struct err *e)
             e->text);
 }
 
+int source_read_backup(struct source *s, struct err *e)
+{
+    struct datadir from = {.n_locks = 0};
+    struct copy_conf conf = {
+        .io = &diskio_system, .raise_index = true, .damaged = on_damaged, .progress = s->line};
+    progress_line_part(s->line, 0, COPY_READ_PERCENT);
+    int rv = name_files(s, &conf, &from, e);
+    if (rv == 0)
+        rv = copy_read(&conf, &s->read, e);
+    progress_line_clear(s->line);
+    datadir_close(&from);
+    return rv;
+}
+
 int source_restore(struct source *s, struct copy_conf conf, const char *dir, struct err *e)
 {
     struct copy_info info = {0};
@@ -239,4 +278,5 @@ int source_restore(struct source *s, struct copy_conf conf, const char *dir, str
 void source_end(struct source *s)
 {
     etcd_record_fini(&s->record);
+    copy_free(s->read);
 }

@@ -19,6 +19,7 @@ struct source {
     /* Set by source_read_etcd. */
     struct etcd_record record;
     uint64_t member_id;
+    struct copying *read; /* set by source_read_backup */
 };
 
 /* What there is at PATH. Refuses what cannot be opened, and --salvage where it means nothing. */
@@ -31,6 +32,11 @@ int source_read_etcd(struct source *s, bool summary, struct load_result *out,
 int source_check_snapshot(const char *path, const struct snapfile_id *id,
                           struct progress_line *line, struct load_result *out, uint64_t *bytes,
                           struct err *e) CP_MUST_CHECK;
+/* Appends the time of a backup, as in "2026-03-02 14:00 UTC". */
+void source_add_time(struct buf *out, int64_t wall_ns);
+/* Reads a backup of copse into memory, and raises its index. So a caller can check it before
+ * source_copy, which then opens none of its files, and needs `raise_index`. */
+int source_read_backup(struct source *s, struct err *e) CP_MUST_CHECK;
 /* Makes the data directory DIR from what source_find has found; LOG as for target_begin. CONF has
  * the new members, and etcd's data if that was read already. A restore prints a summary of etcd's
  * data, and notes the founding id. A backup keeps etcd's record. */
@@ -39,5 +45,5 @@ int source_copy(struct source *s, struct copy_conf conf, const char *dir, const 
 /* As source_copy, with the messages of the command restore. */
 int source_restore(struct source *s, struct copy_conf conf, const char *dir,
                    struct err *e) CP_MUST_CHECK;
-/* Frees what source_read_etcd has set. */
+/* Frees what was read. */
 void source_end(struct source *s);

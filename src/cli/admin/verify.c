@@ -42,6 +42,16 @@ static void print_snapshot(const char *path, const struct load_result *r, uint64
                r->sums.changes);
 }
 
+/* What somebody who chooses a backup looks for. */
+static void print_age(const struct load_result *r)
+{
+    struct buf time = {0};
+    source_add_time(&time, r->head.time_ns + r->head.clocks.wall_ns);
+    printf("taken at %s, with %" PRIu64 " key%s\n", buf_cstr(&time), r->sums.files,
+           r->sums.files == 1 ? "" : "s");
+    buf_fini(&time);
+}
+
 /* Prints a sound one. Call load_result_fini in any case. */
 static int check_snapshot(const struct source *source, const char *path,
                           const struct snapfile_id *id, struct load_result *r, struct err *e)
@@ -168,6 +178,8 @@ static int verify_whole(struct verifying *v, struct source *source, struct err *
     struct load_result r;
     int rv = source->kind == SOURCE_ETCD ? source_read_etcd(source, true, &r, e)
                                          : check_snapshot(source, source->path, NULL, &r, e);
+    if (rv == 0 && source->kind == SOURCE_FILE)
+        print_age(&r);
     load_result_fini(&r);
     if (rv != ERR_CORRUPT)
         return rv;

@@ -131,7 +131,12 @@ static int copy(const struct diskio *io, struct copy_info *info, struct err *e)
                              .member_id = 12,
                              .n_founders = 2,
                              .founders = founders};
-    return copy_state(&conf, info, e);
+    struct copying *read;
+    int rv = copy_read(&conf, &read, e);
+    if (rv == 0)
+        rv = copy_write(read, &conf, info, e);
+    copy_free(read);
+    return rv;
 }
 
 struct seen {
