@@ -261,6 +261,12 @@ bool call_run(struct call *c, long timeout_ms)
     return c->result == CURLE_OK;
 }
 
+bool call_met_silence(const struct call *c)
+{
+    return c->result == CURLE_COULDNT_RESOLVE_HOST || c->result == CURLE_COULDNT_CONNECT ||
+           c->result == CURLE_OPERATION_TIMEDOUT;
+}
+
 int call_multi_init(struct call_multi *m, struct err *e)
 {
     need_library();

@@ -85,5 +85,8 @@ struct call *call_next_ended(struct call_multi *m);
 int call_status(const struct call *c);
 /* A header of the response as a number; 0 if it is missing. */
 uint64_t call_header_number(const struct call *c, const char *name, int base);
+/* Whether the call has failed without any sign of a server: no address, no connection, or no
+ * response in time. */
+bool call_met_silence(const struct call *c);
 /* Why the call failed. Valid until call_fini. */
 const char *call_error(const struct call *c);

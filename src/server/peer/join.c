@@ -28,6 +28,7 @@ static int ask_url(struct span url, const struct peer_trust *trust, struct join_
     if (rv != 0)
         err_wrap(&a->err, "%s", buf_cstr(&page));
     a->from = url;
+    a->is_silent = a->is_silent && call_met_silence(&c);
     call_fini(&c);
     buf_fini(&page);
     return rv;
@@ -36,6 +37,7 @@ static int ask_url(struct span url, const struct peer_trust *trust, struct join_
 static void *ask(void *arg)
 {
     struct asking *k = arg;
+    k->answer->is_silent = true;
     for (unsigned i = 0; i < k->who->n_peer_urls; i++) {
         k->answer->rv = ask_url(k->who->peer_urls[i], k->trust, k->answer);
         if (k->answer->rv == 0)
@@ -51,6 +53,7 @@ void join_ask(const struct founder *const *who, unsigned n, const struct peer_tr
     CP_ASSERT(n <= LIMIT_MEMBERS);
     for (unsigned i = 0; i < n; i++) {
         out[i].rv = ERR_NET;
+        out[i].is_silent = false;
         asked[i] = (struct asking){.who = who[i], .trust = trust, .answer = &out[i]};
         asked[i].started = thread_start(&asked[i].thread, "join", ask, &asked[i], &out[i].err) == 0;
     }

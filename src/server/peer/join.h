@@ -10,6 +10,7 @@ struct join_answer {
     struct remote_members remote;
     struct span from; /* the URL that answered */
     struct err err;
+    bool is_silent; /* no server has responded at any URL, not even with an error */
 };
 
 /* Asks all members of WHO at once, each by one URL after the other until one answers; waits for

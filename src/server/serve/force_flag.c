@@ -37,6 +37,14 @@ void force_flag_note(const struct datadir *dir, bool is_given)
     mem_free(path);
 }
 
+int force_flag_forget(const char *data_dir, struct err *e)
+{
+    char *path = datadir_join(data_dir, "member/" FILE_NAME);
+    int rv = durable_file_remove(AT_FDCWD, path, e);
+    mem_free(path);
+    return rv;
+}
+
 int force_flag_check_others(const struct bootstrap *b, const struct member_table *members,
                             struct err *e)
 {

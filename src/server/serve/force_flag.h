@@ -10,6 +10,8 @@
 bool force_flag_is_spent(const struct datadir *dir);
 /* Records whether this start had the flag. Call it once the engine has started. */
 void force_flag_note(const struct datadir *dir, bool is_given);
+/* Lets the flag count at the next start, whatever the previous one had. */
+int force_flag_forget(const char *data_dir, struct err *e) CP_MUST_CHECK;
 /* ERR_FOREIGN if another of these members answers at its peer URL. May take some seconds. */
 int force_flag_check_others(const struct bootstrap *b, const struct member_table *members,
                             struct err *e) CP_MUST_CHECK;

@@ -213,14 +213,19 @@ static int read_flags(struct options *o, int argc, char **argv, struct err *e)
     return 0;
 }
 
+/* Whoever has the discovery URL can join a cluster that is being founded. */
+bool options_is_secret(const struct option_def *d)
+{
+    return strcmp(d->flag, "auth-root-hash") == 0 || strcmp(d->flag, "discovery") == 0;
+}
+
 void options_hide_secrets(int argc, char **argv)
 {
     for (struct flags f = {.next = argv + 1, .end = argv + argc}; flags_next(&f);) {
         const struct option_def *d = options_find(f.name);
         if (d->type == OPTION_BOOL || !flags_take_value(&f))
             continue;
-        /* Whoever has the discovery URL can join a cluster that is being founded. */
-        if (strcmp(d->flag, "auth-root-hash") == 0 || strcmp(d->flag, "discovery") == 0) {
+        if (options_is_secret(d)) {
             char *word = f.next[-1];
             memset(word + (f.value - word), '*', strlen(f.value));
         }

@@ -47,6 +47,10 @@ enum option_source { FROM_DEFAULT, FROM_PACKAGE, FROM_FILE, FROM_ETCD_ENV, FROM_
 /* Writes the name of D's variable in SOURCE, such as ETCD_DATA_DIR. False: it has none. */
 bool options_variable(const struct option_def *d, enum option_source source,
                       char out[OPTIONS_VARIABLE_BYTES]);
+/* Returns the name of the variable, the settings file or the flag. It may be in ROOM. */
+const char *options_source_name(const struct options *o, size_t row, enum option_source source,
+                                char room[OPTIONS_VARIABLE_BYTES]);
+bool options_is_secret(const struct option_def *d);
 /* The row of the setting at OFFSET of struct options. */
 size_t options_row(size_t offset);
 /* Goes back to the package's data directory if the data is there, and not in the user's. */

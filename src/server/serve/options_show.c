@@ -126,6 +126,19 @@ static void print_row(const struct options *o, const struct option_def *d, FILE 
     fputc('\n', out);
 }
 
+void options_print_given(const struct options *o, FILE *out)
+{
+    for (size_t row = 0; row < options_count; row++) {
+        const struct option_def *d = &options_table[row];
+        char room[OPTIONS_VARIABLE_BYTES];
+        if (d->group > GROUP_PROGRAM || o->from[row] == FROM_DEFAULT)
+            continue;
+        fprintf(out, "%s: ", d->flag);
+        print_text(out, options_is_secret(d) ? "(hidden)" : o->given[row]);
+        fprintf(out, "  # from %s\n", options_source_name(o, row, o->from[row], room));
+    }
+}
+
 void options_print(const struct options *o, FILE *out)
 {
     fputs("# Settings of a member, for copse serve --config-file; see copse.conf(5).\n"

@@ -8,6 +8,8 @@
 void options_help(FILE *out);
 /* All settings as a configuration file; what nobody has set is commented out. */
 void options_print(const struct options *o, FILE *out);
+/* One line for each setting that was given, with its source. Secret values are hidden. */
+void options_print_given(const struct options *o, FILE *out);
 /* Lists the flags of etcd that have no effect or are refused. */
 void options_help_etcd(FILE *out);
 /* Finds the next flag that has an effect. `*row` begins at 0. `*argument` is NULL for a switch.

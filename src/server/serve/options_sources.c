@@ -16,9 +16,8 @@
 
 #define PACKAGE_DIR "COPSE_DEFAULT_DATA_DIR"
 
-/* Returns the name of the variable, the settings file or the flag. It may be in ROOM. */
-static const char *source_name(const struct options *o, size_t row, enum option_source source,
-                               char room[OPTIONS_VARIABLE_BYTES])
+const char *options_source_name(const struct options *o, size_t row, enum option_source source,
+                                char room[OPTIONS_VARIABLE_BYTES])
 {
     if (source == FROM_FILE)
         return o->config_file;
@@ -37,7 +36,7 @@ int options_blame(const struct options *o, size_t offset, struct err *e)
     if (origin == row && (o->from[row] == FROM_DEFAULT || o->from[row] == FROM_FLAG))
         return e->code;
     snprintf(text, sizeof(text), " (--%s comes from %s)", options_table[row].flag,
-             source_name(o, origin, o->from[origin], room));
+             options_source_name(o, origin, o->from[origin], room));
     err_add(e, text);
     return e->code;
 }
@@ -140,7 +139,8 @@ static void warn_of_unused_dir(const struct options *o)
                             "is in %s to %s, and set COPSE_DATA_DIR=%s",
                             used, used, unused, unused);
     log_warn("datadir.kept", LOG_S("dir", used), LOG_S("unused", unused),
-             LOG_S("source", source_name(o, options_row(AT(data_dir)), o->unused_dir_from, room)),
+             LOG_S("source",
+                   options_source_name(o, options_row(AT(data_dir)), o->unused_dir_from, room)),
              LOG_S("reason", both ? "both directories hold a store, so the package's stays in use"
                                   : "the package's directory holds a store, so it stays in use"),
              LOG_S("do", remedy));
@@ -158,8 +158,8 @@ static void warn_of_losers(const struct options *o, size_t row)
     for (enum option_source source = FROM_FILE; source < o->from[row]; source++)
         if ((o->beaten[row] & (1U << source)) != 0)
             log_warn("option.overridden", LOG_S("flag", options_table[row].flag),
-                     LOG_S("winner", source_name(o, row, o->from[row], winner)),
-                     LOG_S("ignored", source_name(o, row, source, loser)),
+                     LOG_S("winner", options_source_name(o, row, o->from[row], winner)),
+                     LOG_S("ignored", options_source_name(o, row, source, loser)),
                      LOG_S("do", "the two differ; remove one of them"));
 }
 
@@ -182,7 +182,7 @@ static void warn_of_quotes(const struct options *o, size_t row)
     char room[OPTIONS_VARIABLE_BYTES];
     if (o->given[row] != NULL && takes_path(&options_table[row]) && is_quoted(o->given[row]))
         log_warn("option.quoted", LOG_S("flag", options_table[row].flag),
-                 LOG_S("source", source_name(o, row, o->from[row], room)),
+                 LOG_S("source", options_source_name(o, row, o->from[row], room)),
                  LOG_S("reason", "the quotes are part of the path; docker --env-file does not "
                                  "remove them as a shell does"),
                  LOG_S("do", "remove the quotes, and move what was written under that name"));

@@ -68,13 +68,10 @@ static int check_logs(const struct options *o, struct err *e)
     return rv == 0 ? check_log("audit-log", o->audit_log, e) : rv;
 }
 
-int preflight(const struct options *o, struct err *dead_listener, struct err *e)
+static int check_directories_and_ports(const struct options *o, struct err *dead_listener,
+                                       struct err *e)
 {
-    int rv = check_logs(o, e);
-    if (rv == 0)
-        rv = bootstrap_check(o, e);
-    if (rv == 0 && check_directory(o->data_dir, e) != 0)
-        rv = options_blame_data_dir(o, e);
+    int rv = check_directory(o->data_dir, e) == 0 ? 0 : options_blame_data_dir(o, e);
     if (rv == 0 && o->wal_dir[0] != '\0')
         rv = check_directory(o->wal_dir, e);
     if (rv == 0)
@@ -82,4 +79,18 @@ int preflight(const struct options *o, struct err *dead_listener, struct err *e)
     if (rv == 0)
         rv = secure_check(o, dead_listener, e);
     return rv == 0 ? listeners_check(o, e) : rv;
+}
+
+int preflight(const struct options *o, struct err *dead_listener, struct err *e)
+{
+    int rv = check_logs(o, e);
+    if (rv == 0)
+        rv = bootstrap_check(o, e);
+    return rv == 0 ? check_directories_and_ports(o, dead_listener, e) : rv;
+}
+
+int preflight_without_data(const struct options *o, struct err *dead_listener, struct err *e)
+{
+    int rv = check_logs(o, e);
+    return rv == 0 ? check_directories_and_ports(o, dead_listener, e) : rv;
 }

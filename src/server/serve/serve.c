@@ -68,6 +68,7 @@ struct server {
     struct listeners listeners;
     struct proxy *proxy; /* not NULL: this is no member, and there is no engine */
     uint64_t turns;      /* of the engine, when the watchdog was last told */
+    bool stops_at_once;  /* see serve_force_once */
 };
 
 static struct api_certificate first_certificate(const void *secure)
@@ -518,7 +519,8 @@ static int run(struct server *s, int argc, char **argv, struct err *e)
         log_info("server.serving", LOG_S("version", COPSE_VERSION), LOG_S("name", s->options.name),
                  LOG_S("urls", s->options.listen_client_urls), LOG_S("dir", s->options.data_dir));
         systemd_tell(&s->systemd, "READY=1");
-        wait_for_end(s, &ends);
+        if (!s->stops_at_once)
+            wait_for_end(s, &ends);
         server_stop(s);
         log_info("server.stopped");
     } else {
@@ -554,6 +556,14 @@ static int print_config(struct options *o, struct err *e)
     }
     free(text);
     return rv;
+}
+
+int serve_force_once(int argc, char **argv, struct err *e)
+{
+    static struct server s = {.stops_at_once = true}; /* the engine is never freed */
+    int rv = options_read(&s.options, argc, argv, e);
+    s.options.force_new_cluster = true;
+    return rv == 0 ? run(&s, argc, argv, e) : rv;
 }
 
 void serve_main(int argc, char **argv)

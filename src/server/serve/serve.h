@@ -1,8 +1,11 @@
 /* serve: the server from flags to exit: one ladder up, one down. */
 #pragma once
 
-#include "base/check.h"
+#include "base/err.h"
 
 /* argv[0] is the program, flags from argv[1] on. The exit code is 0 after a clean stop, 1 when it
  * could not start, 2 for wrong flags. */
 CP_NORETURN void serve_main(int argc, char **argv);
+/* Starts as with --force-new-cluster, and stops as soon as the other members are removed. The
+ * process must exit afterwards. */
+int serve_force_once(int argc, char **argv, struct err *e) CP_MUST_CHECK;
