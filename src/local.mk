@@ -10,15 +10,16 @@ server_archives = src/libserver.a src/libnet.a $(api_archives)
 client_archives = src/libclient.a $(base_archives)
 cli_archives = src/libcli.a src/libclient.a $(cluster_archives)
 deliver_archives = src/libdeliver.a $(client_archives)
-commands_archives = src/libcommands.a src/libdeliver.a $(cli_archives)
+service_archives = src/libservice.a src/libcli.a src/libclient.a $(server_archives)
+commands_archives = src/libcommands.a src/libdeliver.a $(service_archives)
 # A program gets only those that it calls.
 LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS)
 
 bin_PROGRAMS += src/copse
 src_copse_SOURCES = src/main.c
-src_copse_LDADD = $(commands_archives) $(server_archives)
+src_copse_LDADD = $(commands_archives)
 
-groups = base data storage cluster api net server client cli deliver commands
+groups = base data storage cluster api net server client cli deliver service commands
 # $(call files_in,FOLDER,PATTERN): the files in src/FOLDER, and in two levels of folders below it.
 files_in = $(call in_tree,src/$1/$2 src/$1/*/$2 src/$1/*/*/$2)
 EXTRA_DIST += $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $(call files_in,*,*.md)

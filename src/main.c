@@ -8,6 +8,7 @@
 #include "server/serve/options_show.h"
 #include "server/serve/serve.h"
 #include "server/serve/version.h"
+#include "service/helper_main.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -56,6 +57,8 @@ int main(int argc, char **argv)
         argc--;
         argv++;
     }
+    if (helper_is_this_process())
+        helper_main(argc, argv);
     const char *called = argc > 0 ? basename(argv[0]) : "copse";
     const char *word = argc > 1 ? argv[1] : "";
     voice_set(is(called, "etcd", "etcdctl") ? VOICE_ETCD : VOICE_PLAIN);

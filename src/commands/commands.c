@@ -14,6 +14,7 @@
 #include "deliver/render/commands.h"
 #include "deliver/rollout/commands.h"
 #include "deliver/run/commands.h"
+#include "service/commands.h"
 
 #include <string.h>
 
@@ -35,6 +36,7 @@ static const struct {
     {register_commands, NULL},
     {init_commands, "manage the cluster and its accounts"},
     {manage_commands, NULL},
+    {service_commands, NULL},
     {export_commands, "copy between servers"},
     {admin_commands, "work on a data directory"},
 };

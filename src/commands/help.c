@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#define SUBCOMMAND_COLUMNS 7 /* for their names, at least */
 #define TITLE "copse serves the etcd v2 API, is its client, and delivers configuration.\n"
 
 /* ---- the texts of the tables, which are written for the layout of etcdctl ---- */
@@ -136,6 +137,17 @@ void help_usage(struct buf *out, const char *program, const struct ctl_command *
     buf_char(out, '\n');
 }
 
+static void add_subcommands(struct buf *out, const struct ctl_command *subs)
+{
+    size_t width = SUBCOMMAND_COLUMNS;
+
+    for (const struct ctl_command *sub = subs; sub->name != NULL; sub++)
+        width = num_max(width, strlen(sub->name));
+    buf_lit(out, "\ncommands:\n");
+    for (const struct ctl_command *sub = subs; sub->name != NULL; sub++)
+        buf_printf(out, "  %-*s  %s\n", (int)width, sub->name, sub->text);
+}
+
 void help_command(struct buf *out, const char *program, const struct ctl_command *group,
                   const struct ctl_command *c)
 {
@@ -152,9 +164,7 @@ void help_command(struct buf *out, const char *program, const struct ctl_command
         buf_char(out, '\n');
     }
     if (c->subs != NULL)
-        buf_lit(out, "\ncommands:\n");
-    for (const struct ctl_command *sub = c->subs; sub != NULL && sub->name != NULL; sub++)
-        buf_printf(out, "  %-7s  %s\n", sub->name, sub->text);
+        add_subcommands(out, c->subs);
     if (c->defs_count > 0)
         add_option_group(out, c, NULL);
     for (const struct option_group *g = c->option_groups; g != NULL && g->heading != NULL; g++)

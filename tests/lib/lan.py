@@ -1,9 +1,9 @@
 """Machines on a network of their own. Standard library only.
 
-A machine is a set of namespaces inside the test's own network, so its address exists nowhere else. Its /etc and
-/var/lib are the directories HOST/etc and HOST/lib. Small scripts stand in for scp, ssh, journalctl and systemctl. The last one does
-what the units of contrib/systemd say, but it neither waits until a service is ready nor restarts one. These machines need no root.
-tools/try-systemd has real ones."""
+A machine is a set of namespaces inside the test's own network, so its address exists nowhere else. Its /etc, /run and
+/var/lib are the directories HOST/etc, HOST/run and HOST/lib. Small scripts stand in for scp, ssh, journalctl and systemctl. The last one
+does what the units of contrib/systemd say, but it neither waits until a service is ready nor restarts one. For the server's unit it
+also reads drop-ins: see server_unit.py. These machines need no root. tools/try-systemd has real ones."""
 import contextlib
 import os
 import pathlib
@@ -11,6 +11,7 @@ import re
 import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 
 from lib.harness import wait_for
@@ -28,22 +29,29 @@ exec env -i LAN="$LAN" PATH="$PATH" LD_PRELOAD="$LD_PRELOAD" setsid -w nsenter -
 """
 # nginx has started or reloaded when its log says so. Waiting for that keeps a short health check from seeing the old workers.
 SYSTEMCTL = r"""for unit; do :; done
+unit=${unit%.service}
 state=/var/lib/units/$unit
 nginx_says() {
     [ "$unit" = nginx ] || return 0
     until [ "$(grep -c "$1" "$state.log")" -gt "$2" ]; do test -e "$state.pid"; sleep 0.05; done
 }
+case $1:$unit in
+cat:* | show:* | start:copse-helper) exec "$LAN/units/copse-unit" "$1" "$unit" ;;
+start:copse.socket) exec touch /run/copse.socket ;;
+stop:copse.socket) exec rm -f /run/copse.socket ;;
+esac
 case $1 in
 daemon-reload) ;;
 enable)
-    echo "$unit" >>/etc/enabled
+    units=$*; [ "${units%copse.socket ?*}" = "$units" ] || systemctl "$1" "$2" copse.socket
+    grep -qsx "$unit" /etc/enabled || echo "$unit" >>/etc/enabled
     case $* in *--now*) systemctl start "$unit" ;; esac ;;
 disable)
-    sed -i "/^$unit$/d" /etc/enabled
+    [ ! -e /etc/enabled ] || sed -i "/^$unit$/d" /etc/enabled
     case $* in *--now*) systemctl stop "$unit" ;; esac ;;
 start)
     [ ! -e "$state.pid" ] || exit 0
-    : >>"$state.log"; rm -f "$state.status"
+    : >>"$state.log"; rm -f "$state.status"; wc -c <"$state.log" >"$state.offset"
     before=$(grep -c 'start worker process ' "$state.log" || :)
     (set +e; trap : HUP TERM; setsid "$LAN/units/${unit%@*}" "${unit#*@}" "$state.pid"; echo $? >"$state.status"; rm -f "$state.pid") \
         </dev/null >>"$state.log" 2>&1 &
@@ -84,7 +92,7 @@ def script_of(unit):
     """Takes the name of the instance, and a file for its process id, which it writes once it has read its settings."""
     shell = {"Environment": "export %s", "EnvironmentFile": "test ! -e %s || . %s", "ExecStartPre": 'eval "%s"',
              "ExecStart": 'eval "exec %s"', "StateDirectory": "mkdir -p /var/lib/%s"}
-    settings = [s for s in re.findall(r"^(\w+)=[-+]?(.*)", unit.replace("\\\n", " "), re.M) if s[0] in shell]
+    settings = [s for s in re.findall(r"^(\w+)=[-+]*(.*)", unit.replace("\\\n", " "), re.M) if s[0] in shell]
     lines = {False: "", True: ""}
     for name, value in settings:
         for old, new in ("@bindir@/", ""), ("%i", "$1"), ("$$", "\\$"), ('"', '\\"'):
@@ -137,13 +145,17 @@ class Lan(contextlib.ExitStack):
         self.write("etc/hosts", "127.0.0.1 localhost\n" + names)
         self.write("etc/passwd", "root:x:0:0::/:/bin/sh\ncopse:x:0:0::/:/bin/false\n")  # the namespace has only one user
         self.write("etc/group", "root:x:0:\n")
-        for name in "copse/pull", "copse/register", "default":
+        for name in "copse/pull", "copse/register", "default", "systemd/system":
             (self.top / "etc" / name).mkdir(parents=True)
         shutil.copy("/etc/ld.so.cache", self.top / "etc")
         scripts = {"bin/scp": SCP, "bin/ssh": SSH, "bin/systemctl": SYSTEMCTL, "bin/journalctl": JOURNALCTL,
                    "units/nginx": script_of(NGINX_UNIT)}
         for unit in pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd").glob("*.service.in"):
             scripts["units/" + re.split("[@.]", unit.name)[0]] = script_of(unit.read_text())
+        scripts["units/copse-unit"] = 'exec %s -S -I %s "$@"\n' % (sys.executable, pathlib.Path(__file__).with_name("server_unit.py"))
+        scripts["units/copse"] = 'exec "$LAN/units/copse-unit" run copse "$2"\n'
+        server_unit = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse.service.in").read_text()
+        self.write("etc/systemd/system/copse.service", server_unit.replace("@bindir@", str(self.top / "bin")))
         for name, text in scripts.items():
             self.write(name, "#!/bin/sh -e\n" + text).chmod(0o755)
         (self.top / "bin/copse").symlink_to(os.path.abspath(os.environ["COPSE"]))
@@ -162,10 +174,11 @@ class Lan(contextlib.ExitStack):
         self.write(host + "/holder", "%d\n" % holder.pid)
         shutil.copytree(self.top / "etc", machine.dir / "etc")
         (machine.dir / "lib/units").mkdir(parents=True)
+        (machine.dir / "run/systemd/system").mkdir(parents=True)
         self.callback(machine.power_off)
         self.prepare(f"""ip link add {machine.port} type veth peer name eth0 netns {holder.pid}; ip link set {machine.port} master lan up
             ssh {host} 'set -e; ip addr add {address or host}/24 dev eth0; ip link set eth0 up; ip link set lo up
-                mount --bind {machine.dir}/etc /etc; mount --bind {machine.dir}/lib /var/lib'""")
+                mount --bind {machine.dir}/etc /etc; mount --bind {machine.dir}/lib /var/lib; mount --bind {machine.dir}/run /run'""")
         return machine
 
     def prepare(self, commands):

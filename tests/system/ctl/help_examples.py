@@ -174,6 +174,7 @@ def test_every_command_has_a_scene():
     for name in re.findall(r"^  (?!copse )([a-z-]+)", copse("help")[1], re.M):
         subcommands = re.findall(r"^  ([a-z]+)", copse("help", name)[1].partition("\ncommands:\n")[2], re.M)
         commands.update([name + " " + sub for sub in subcommands] or [name])
+    commands -= {command for command in commands if command.startswith("service ")}  # service/repairs.py runs those on hosts
     unmatched = commands ^ {command for command, scene in SCENES.items() if len(scene) > 1}
     assert not unmatched, "each needs a line in the help, an example, and a row in SCENES: %s" % sorted(unmatched)
 

@@ -12,7 +12,7 @@ from system.ctl.replay import DEAD, forks
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 SOURCE = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
-PAGES = ("copse-keys", "copse-watch", "copse-lock", "copse-members", "copse-auth", "copse-storage", "copse-config", "copse-history")
+PAGES = ("copse-keys", "copse-watch", "copse-lock", "copse-members", "copse-auth", "copse-service", "copse-storage", "copse-config", "copse-history")
 ONLY_COPSE = {"rm": {"force", "f"}}
 
 
@@ -117,7 +117,7 @@ def compare(count, told):
 
 
 def usage_status(command):
-    return 2 if command in ("verify", "dump", "restore") else 1
+    return 2 if command in ("verify", "dump", "restore") or command.startswith("service ") else 1
 
 
 def misuse(count, told):

@@ -30,6 +30,7 @@ EXCEPTIONS = [
     (r".*\.log", {BYTES, NAME, GROUP}, "messages are for people, and must not slow the server down"),
     (r".*\.(tmp|new)|.*/\.copse-draft|\.dest\.copse/new/.*|backup\.jsonl\.part", {DRAFT}, "the next run removes it"),
     (r".*/log\.part(/.*)?", {REMOVAL}, "the log has been moved out of it, and a start ignores it"),
+    (r".*/old-unfinished-restore(-wal)?", {REMOVAL}, "it is empty by then, and the next restore removes it"),
     (r"\.dest\.copse/old(/.*)?", {REMOVAL, PART}, "the marks say whether it counts, and the next pull removes it"),
     (r"(state/)?\.dest\.copse(/new|/marks)?", {PART}, "they are created together"),
     (r"\.dest\.copse(/new)?", {REMOVAL}, "a state that has moved away is empty, and the next pull removes it"),

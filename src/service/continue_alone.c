@@ -1,0 +1,216 @@
+/* service continue-alone: removes all other members from this member's data, and starts it. */
+#include "base/proto/peer_url.h"
+#include "base/text_quote.h"
+#include "server/serve/force_flag.h"
+#include "service/commands.h"
+#include "service/variables.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+struct continuing {
+    struct peers given;  /* with --without */
+    struct peers others; /* those, and then the addresses in the data */
+    struct buf line;     /* for the file of variables */
+};
+
+static int check_data(struct host *h)
+{
+    if (h->data.state == DATA_INTACT)
+        return 0;
+    if (h->data.state == DATA_NONE)
+        HOST_REFUSE(h, "%s has no data", h->options.name);
+    else
+        HOST_REFUSE(h, "the data of %s is damaged: %s", h->options.name, h->data.damage.text);
+    return host_advise(h, "Choose a member whose data is intact, or restore a backup.");
+}
+
+static const struct command_member *find_self(const struct host *h)
+{
+    for (unsigned i = 0; i < h->data.members.n; i++)
+        if (h->data.members.m[i].id == h->data.member_id)
+            return &h->data.members.m[i];
+    return NULL;
+}
+
+/* This catches the line for one host, typed on another. */
+static int check_not_among(struct host *h, const struct peers *given)
+{
+    for (const struct span *url = given->urls; url < given->urls + given->n; url++) {
+        struct peer_url parts = peer_url_split(*url);
+        bool is_own_name =
+            span_eq_nocase(parts.host, h->options.name) && span_eq(parts.port, SPAN("2380"));
+
+        if (!is_own_name && !peers_is_own(h, *url))
+            continue;
+        HOST_REFUSE(h, "this host is %s at %s, one of those to continue without", h->options.name,
+                    h->options.initial_advertise_peer_urls);
+        return host_advise(h, "Type this command only on the member that is to continue.");
+    }
+    return 0;
+}
+
+/* An address in the data may be out of date, and belong to a stranger by now. */
+static int check_others_stopped(struct continuing *c, struct host *h)
+{
+    int rv = peers_ask(&c->others, h);
+
+    for (unsigned i = 0; rv == 0 && i < c->others.n; i++) {
+        const struct join_answer *a = &c->others.answers[i];
+
+        if (a->is_silent || (i >= c->given.n && a->remote.cluster_id != h->data.members.cluster_id))
+            continue;
+        if (a->rv != 0)
+            return peers_refuse_unclear(&c->others, i, h);
+        HOST_REFUSE(h, "a server runs at %.*s", (int)a->from.len, a->from.ptr);
+        if (a->remote.n == 1)
+            host_advise(h, "If it has continued alone, let %s join it.", h->options.name);
+        else
+            host_advise(h, "If a majority still runs, replace the lost members instead.");
+        return host_advise(h, "Otherwise first run there: copse service disable");
+    }
+    return rv;
+}
+
+static int check(struct continuing *c, struct host *h)
+{
+    struct peers members = {0};
+    int rv = check_not_among(h, &c->given);
+
+    if (rv == 0)
+        rv = check_data(h);
+    if (rv == 0 && find_self(h) == NULL) {
+        HOST_REFUSE(h,
+                    "the data of %s does not list it as a member, because it was removed or has "
+                    "not finished joining",
+                    h->options.name);
+        rv = host_advise(h, "Choose another member, or restore a backup.");
+    }
+    if (rv != 0)
+        return rv;
+    c->others = c->given;
+    peers_add_other_members(&c->others, h, &h->data.members);
+    rv = check_others_stopped(c, h);
+    if (rv != 0)
+        return rv;
+    if (host_has_address(h))
+        peers_add(&members, h->options.advertise_peer.text[0]);
+    for (unsigned i = 0; i < c->given.n; i++)
+        peers_add(&members, c->given.urls[i]);
+    return variables_only_warn(h, variables_plan_join(h, &members, &c->line));
+}
+
+static void name_others(const struct host *h, struct buf *out)
+{
+    const struct remote_members *all = &h->data.members;
+
+    for (const struct command_member *m = all->m; m < all->m + all->n; m++) {
+        if (m->id == h->data.member_id)
+            continue;
+        buf_lit(out, "Removed the member ");
+        if (m->name.len > 0)
+            text_quote(out, m->name);
+        else
+            buf_printf(out, "%" PRIx64, m->id);
+        if (m->n_peer_urls > 0) {
+            buf_lit(out, " at ");
+            text_quote(out, m->peer_urls[0]);
+        }
+        buf_lit(out, ".\n");
+    }
+}
+
+/* The flag is given only to the helper, so no interruption can leave it in the settings. */
+static int remove_others(struct host *h)
+{
+    struct helper_result forced = {.argv = NULL};
+    struct buf removed = {0};
+    int rv = service_user_enter(&h->user, &h->err);
+
+    if (rv == 0)
+        rv = force_flag_forget(h->data_dir, &h->err);
+    service_user_leave(&h->user);
+    name_others(h, &removed);
+    fprintf(stderr, "copse: %s: starting the server once, to remove the other members\n",
+            h->command);
+    if (rv == 0)
+        rv = helper_run(HELPER_FORCE, NULL, &forced, &h->err);
+    if (rv == 0 && forced.report.problem.code != 0)
+        rv = HOST_REFUSE(h, "the server has not started: %s", forced.report.problem.text);
+    if (rv == 0)
+        fputs(buf_cstr(&removed), stdout);
+    helper_result_fini(&forced);
+    buf_fini(&removed);
+    return rv;
+}
+
+/* Typed on two hosts in the same second, both commands have passed the first check. Under another
+ * name for its address, this member may also find itself. */
+static int check_still_alone(struct continuing *c, struct host *h)
+{
+    int rv = peers_ask(&c->given, h);
+
+    for (unsigned i = 0; rv == 0 && i < c->given.n; i++) {
+        const struct join_answer *a = &c->given.answers[i];
+
+        if (a->rv != 0 || (a->remote.n == 1 && a->remote.m[0].id == h->data.member_id))
+            continue;
+        rv = unit_disable(&h->err);
+        if (rv != 0)
+            return err_wrap(&h->err, "another member runs too, but this one cannot be stopped");
+        HOST_REFUSE(h, "a server has started at %.*s meanwhile, so %s is stopped again",
+                    (int)a->from.len, a->from.ptr, h->options.name);
+        return host_advise(h, "Only one member may continue. Stop the other one and type this "
+                              "command again, or let this one join it.");
+    }
+    return rv;
+}
+
+static void print_next_steps(const struct host *h)
+{
+    const struct options *o = &h->options;
+    const struct command_member *self = find_self(h);
+    bool has_moved = host_has_address(h) && peers_find_own(&h->data.members, h) != self;
+    struct span url =
+        has_moved || self->n_peer_urls == 0 ? o->advertise_peer.text[0] : self->peer_urls[0];
+
+    printf("%s is now the only member, and takes writes.\n", o->name);
+    if (has_moved)
+        printf("The cluster still has its old address. Next, run on your computer:\n"
+               "  copse --no-sync --endpoints %s member update %s %s\n",
+               o->advertise_client_urls, o->name, o->initial_advertise_peer_urls);
+    printf("%s add the other hosts, one at a time. Announce each with copse member add, and run "
+           "there:\n  copse service join %.*s\n",
+           has_moved ? "Then" : "Next,", (int)url.len, url.ptr);
+}
+
+int service_continue_alone(struct host *h, const struct opts *o)
+{
+    struct continuing c = {.given.n = 0};
+    struct options storage = {.name = NULL};
+    int rv = host_read_stopped(h);
+
+    if (rv == 0)
+        rv = host_check_startable(h);
+    if (rv == 0)
+        rv = peers_read(&c.given, h, opts_text(o, "without"), &storage);
+    if (rv == 0)
+        rv = check(&c, h);
+    if (rv == 0)
+        rv = host_begin_changes(h);
+    if (rv == 0)
+        rv = variables_append(h, &c.line);
+    if (rv == 0)
+        rv = remove_others(h);
+    if (rv == 0)
+        rv = host_start(h);
+    if (rv == 0)
+        rv = check_still_alone(&c, h);
+    if (rv == 0)
+        print_next_steps(h);
+    peers_fini(&c.given);
+    peers_fini(&c.others);
+    buf_fini(&c.line);
+    options_fini(&storage);
+    return rv;
+}

@@ -1,0 +1,86 @@
+#include "service/helper_main.h"
+
+#include "base/file.h"
+#include "base/voice.h"
+#include "server/serve/preflight.h"
+#include "server/serve/serve.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+const char *const helper_job_names[HELPER_JOBS] = {"settings", "force"};
+
+bool helper_is_this_process(void)
+{
+    return getenv(HELPER_VARIABLE) != NULL;
+}
+
+static size_t add_strings(struct buf *out, char *const *strings)
+{
+    size_t n = 0;
+
+    for (; strings[n] != NULL; n++)
+        buf_add(out, strings[n], strlen(strings[n]) + 1);
+    return n;
+}
+
+static int check_settings(int argc, char **argv, struct helper_report *report)
+{
+    struct options o;
+    struct err dead_listener = {.code = 0}, *e = &report->problem;
+    struct stat data;
+    int rv = options_read(&o, argc, argv, e);
+
+    if (rv == 0 && (o.help || o.version || o.print_config))
+        rv = err_set(e, ERR_USAGE, "its flags only print a text");
+    if (rv == 0 && stat(o.data_dir, &data) == 0) {
+        report->data_device = data.st_dev;
+        report->data_inode = data.st_ino;
+    }
+    if (rv == 0)
+        rv = preflight_without_data(&o, &dead_listener, e);
+    if (rv == 0)
+        *e = dead_listener;
+    options_fini(&o);
+    return e->code;
+}
+
+void helper_main(int argc, char **argv)
+{
+    struct helper_report report = {.magic = HELPER_MAGIC};
+    struct buf strings = {0};
+    char directory[PATH_MAX];
+    const char *job = getenv(HELPER_VARIABLE);
+    int rv;
+
+    voice_set(VOICE_PLAIN);
+    if (argc > 1 && strcmp(argv[1], "serve") == 0) {
+        argc--;
+        argv++;
+    }
+    if (getcwd(directory, sizeof(directory)) == NULL) {
+        fprintf(stderr, "copse: find the working directory: %s\n", strerror(errno));
+        exit(EXIT_FAILURE);
+    }
+    buf_add(&strings, directory, strlen(directory) + 1);
+    report.argc = add_strings(&strings, argv);
+    report.n_variables = add_strings(&strings, environ);
+    if (strcmp(job, helper_job_names[HELPER_FORCE]) == 0) {
+        unsetenv(HELPER_VARIABLE); /* the server would warn that it is no setting */
+        rv = serve_force_once(argc, argv, &report.problem);
+    } else {
+        rv = check_settings(argc, argv, &report);
+    }
+    report.problem.code = rv;
+    rv = file_write_fd(STDOUT_FILENO, span_make(&report, sizeof(report)));
+    if (rv == 0)
+        rv = file_write_fd(STDOUT_FILENO, buf_as_span(&strings));
+    if (rv != 0)
+        fprintf(stderr, "copse: write the report: %s\n", strerror(-rv));
+    buf_fini(&strings);
+    exit(rv == 0 ? EXIT_SUCCESS : EXIT_FAILURE);
+}

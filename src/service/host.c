@@ -1,0 +1,288 @@
+#include "service/host.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "service/old_data.h"
+#include "service/unit_text.h"
+#include "storage/disk/datadir.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define PROGRESS_MS 5000
+
+int host_advise(struct host *h, const char *format, ...)
+{
+    char *line = NULL;
+    va_list arguments;
+
+    va_start(arguments, format);
+
+    int length = vasprintf(&line, format, arguments);
+
+    va_end(arguments);
+    buf_printf(&h->advice, "%s\n", (char *)mem_require(length >= 0 ? line : NULL));
+    mem_free(line);
+    return h->err.code;
+}
+
+int host_point_to_manual(struct host *h)
+{
+    return host_advise(h, "\"Repair without systemd\" in repair.md has the underlying commands.");
+}
+
+/* ---- reading ---- */
+
+int host_read_options(struct host *h, const struct helper_result *process, const char *flag,
+                      struct options *out)
+{
+    size_t argc = process->report.argc;
+    char **argv = mem_zalloc((argc + 2) * sizeof(*argv)), **own_environment = environ;
+    char *last = flag != NULL ? mem_strdup(flag) : NULL;
+    int rv = service_user_enter(&h->user, &h->err);
+
+    *out = (struct options){.name = NULL};
+    memcpy(argv, process->argv, argc * sizeof(*argv));
+    argv[argc] = last;
+    if (rv == 0 && chdir(process->directory) != 0)
+        rv = err_sys(&h->err, errno, "change to %s", process->directory);
+    environ = process->environment;
+    if (rv == 0)
+        rv = options_read(out, (int)argc + (last != NULL), argv, &h->err);
+    environ = own_environment;
+    service_user_leave(&h->user);
+    mem_free(last);
+    mem_free(argv);
+    return rv;
+}
+
+/* Without a slash at its end. */
+static char *absolute(const struct host *h, const char *path)
+{
+    const char *base = strcmp(h->process.directory, "/") == 0 ? "" : h->process.directory;
+    char *whole = path[0] == '/' ? mem_strdup(path) : datadir_join(base, path);
+
+    for (size_t n = strlen(whole); n > 1 && whole[n - 1] == '/'; n--)
+        whole[n - 1] = '\0';
+    return whole;
+}
+
+static void name_directories(struct host *h)
+{
+    h->data_dir = absolute(h, h->options.data_dir);
+    if (h->options.wal_dir[0] == '\0')
+        return;
+
+    char *member = datadir_join(h->data_dir, "member/");
+
+    h->wal_dir = absolute(h, h->options.wal_dir);
+    if (span_starts(span_of(h->wal_dir), span_of(member))) { /* it moves with the rest */
+        mem_free(h->wal_dir);
+        h->wal_dir = NULL;
+    }
+    mem_free(member);
+}
+
+int host_read_settings(struct host *h)
+{
+    int rv = helper_run(HELPER_SETTINGS, NULL, &h->process, &h->err);
+
+    if (rv == ERR_FOREIGN) {
+        host_advise(h, "Its settings cannot be read without the risk that a server starts. If that "
+                       "is another copy of copse, type this command with that program.");
+        return host_point_to_manual(h);
+    }
+    if (rv == 0)
+        rv = service_user_find(&h->user, &h->err);
+    if (rv != 0)
+        return rv;
+    if (host_read_options(h, &h->process, NULL, &h->options) != 0)
+        return err_wrap(&h->err, "the server cannot start with its settings");
+    if (h->options.advertise_peer.n == 0)
+        return HOST_REFUSE(h, "the flags of copse.service only print a text, and start no server");
+    name_directories(h);
+    return 0;
+}
+
+/* A unit can give its server other mounts than the host has. */
+static int check_same_directory(struct host *h)
+{
+    struct stat st;
+
+    if (stat(h->data_dir, &st) != 0)
+        st = (struct stat){.st_ino = 0};
+    if (st.st_dev == h->process.report.data_device && st.st_ino == h->process.report.data_inode)
+        return 0;
+    HOST_REFUSE(h, "the service does not see the same directory at %s as this host", h->data_dir);
+    return host_point_to_manual(h);
+}
+
+int host_read_data(struct host *h)
+{
+    int rv = service_user_enter(&h->user, &h->err);
+
+    member_data_fini(&h->data);
+    if (rv == 0)
+        rv = check_same_directory(h);
+    if (rv == 0)
+        member_data_read(&h->data, h->data_dir, h->command);
+    service_user_leave(&h->user);
+    return rv;
+}
+
+/* ---- checking ---- */
+
+/* A server without data only waits to join. One that systemd starts again and again has failed. */
+static int check_stopped(struct host *h)
+{
+    char name[HOST_NAME_MAX + 1] = "";
+    bool is_starting = h->unit.activity == UNIT_STARTING && !h->unit.has_restarted;
+
+    if (h->data.state == DATA_NONE || (h->unit.activity != UNIT_RUNNING && !is_starting)) {
+        if (h->unit.activity == UNIT_STOPPED && h->data.is_in_use)
+            return HOST_REFUSE(h, "a process outside of copse.service uses %s. Stop it first",
+                               h->data_dir);
+        return 0;
+    }
+    (void)gethostname(name, sizeof(name) - 1);
+    HOST_REFUSE(h, "the member %s runs on this host, %s", h->options.name, name);
+    host_advise(h, "If you have typed this command before, it is done: see copse status.");
+    return host_advise(h, "If this is the right host, first run: copse service disable");
+}
+
+int host_read_stopped(struct host *h)
+{
+    int rv = host_read_settings(h);
+
+    if (rv == 0)
+        rv = host_read_data(h);
+    if (rv == 0) /* reading may have taken a while */
+        rv = unit_look(&h->unit, &h->err);
+    if (rv == 0)
+        rv = check_stopped(h);
+    if (rv != 0)
+        return rv;
+    rv = service_user_enter(&h->user, &h->err);
+    if (rv == 0)
+        rv = old_data_check(h->data_dir, h->wal_dir, &h->err);
+    service_user_leave(&h->user);
+    return rv;
+}
+
+int host_check_startable(struct host *h)
+{
+    if (h->process.report.problem.code != 0)
+        return HOST_REFUSE(h, "the server cannot start with its settings: %s",
+                           h->process.report.problem.text);
+    if (strcmp(h->options.proxy, "off") != 0) {
+        HOST_REFUSE(h, "the settings make this server a proxy, and not a member");
+        return OPTIONS_BLAME(&h->options, proxy, &h->err);
+    }
+    if (h->options.force_new_cluster) {
+        HOST_REFUSE(h, "the settings have force-new-cluster, which would remove all other members");
+        OPTIONS_BLAME(&h->options, force_new_cluster, &h->err);
+        return host_advise(h, "Delete that setting.");
+    }
+    return 0;
+}
+
+bool host_has_address(const struct host *h)
+{
+    return OPTIONS_GIVEN(&h->options, initial_advertise_peer_urls);
+}
+
+int host_advise_address(struct host *h)
+{
+    return host_advise(h, "Write COPSE_NAME and COPSE_ADDRESS into " VARIABLES_FILE
+                          ", or copy this member's files from copse init.");
+}
+
+/* ---- changing ---- */
+
+static void set_signals(void (*action)(int))
+{
+    static const int signals[] = {SIGHUP, SIGINT, SIGTERM, SIGPIPE};
+
+    for (size_t i = 0; i < CP_COUNT(signals); i++)
+        signal(signals[i], action);
+}
+
+int host_begin_changes(struct host *h)
+{
+    set_signals(SIG_IGN);
+    h->has_changed = true;
+    return unit_disable(&h->err);
+}
+
+void host_end_changes(void)
+{
+    set_signals(SIG_DFL);
+}
+
+int host_set_aside(struct host *h, bool *has_moved)
+{
+    int rv = service_user_enter(&h->user, &h->err);
+
+    if (rv == 0)
+        rv = old_data_set_aside(h->data_dir, h->wal_dir, has_moved, &h->err);
+    service_user_leave(&h->user);
+    return rv;
+}
+
+/* Left enabled, it would fail every second, and the command could not be repeated safely. */
+static int give_up_start(struct host *h)
+{
+    struct err e;
+
+    HOST_REFUSE(h, "the server has stopped%s%s", h->unit.status[0] != '\0' ? ": " : "",
+                h->unit.status);
+    if (unit_disable(&e) != 0)
+        host_advise(h, "It could not be disabled: %s", e.text);
+    return host_advise(h, "journalctl -u copse -n 20 shows its messages.");
+}
+
+int host_pause(struct host *h)
+{
+    clock_sleep_ms(HOST_POLL_MS);
+
+    int rv = unit_look(&h->unit, &h->err);
+
+    if (rv != 0)
+        return rv;
+    if (h->unit.activity == UNIT_STOPPED || h->unit.activity == UNIT_FAILED)
+        return give_up_start(h);
+    if (clock_mono_ms() >= h->next_progress_ms) {
+        fprintf(stderr, "copse: %s: waiting for the server, which goes on after Ctrl-C: %s\n",
+                h->command, h->unit.status[0] != '\0' ? h->unit.status : "starting");
+        h->next_progress_ms = clock_mono_ms() + PROGRESS_MS;
+    }
+    return 0;
+}
+
+/* systemd limits the time of a start. */
+int host_start(struct host *h)
+{
+    int rv = unit_enable(&h->err);
+
+    host_end_changes();
+    h->next_progress_ms = clock_mono_ms() + PROGRESS_MS;
+    h->unit.activity = UNIT_STARTING;
+    while (rv == 0 && h->unit.activity != UNIT_RUNNING)
+        rv = host_pause(h);
+    return rv;
+}
+
+void host_fini(struct host *h)
+{
+    member_data_fini(&h->data);
+    options_fini(&h->options);
+    helper_result_fini(&h->process);
+    mem_free(h->data_dir);
+    mem_free(h->wal_dir);
+    buf_fini(&h->advice);
+}

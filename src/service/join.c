@@ -1,0 +1,184 @@
+/* service join: starts this host as the new member that a running cluster expects. */
+#include "service/commands.h"
+#include "service/variables.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#define CATCH_UP_LIMIT_S 600
+
+struct joining {
+    struct peers hosts;
+    const struct remote_members *cluster; /* as the host that expects this member has it */
+    uint64_t member_id;
+    struct buf line; /* for the file of variables */
+};
+
+static int refuse_started(struct host *h, struct span url)
+{
+    const char *name = h->options.name;
+
+    HOST_REFUSE(h, "the cluster at %.*s still counts this host as a member with data", (int)url.len,
+                url.ptr);
+    if (h->data.state == DATA_INTACT)
+        host_advise(h, "If its data can be trusted, start it: systemctl enable --now %s",
+                    unit_names());
+    return host_advise(h,
+                       "To replace it, first run on your computer: copse member remove %s && copse "
+                       "member add %s %s",
+                       name, name, h->options.initial_advertise_peer_urls);
+}
+
+static int refuse_unknown(struct host *h, const struct remote_members *cluster)
+{
+    const char *own = h->options.initial_advertise_peer_urls;
+
+    for (const struct command_member *m = cluster->m; m < cluster->m + cluster->n; m++) {
+        if (m->n_client_urls > 0 || m->n_peer_urls == 0)
+            continue;
+        HOST_REFUSE(h, "the cluster expects %.*s, but the settings of this host say %s",
+                    (int)m->peer_urls[0].len, m->peer_urls[0].ptr, own);
+        return host_advise(h,
+                           "Is this the right host? Compare with copse service show, and correct "
+                           "the settings or undo the addition.");
+    }
+    HOST_REFUSE(h, "the cluster does not expect %s", own);
+    return host_advise(h, "First run on your computer: copse member add %s %s", h->options.name,
+                       own);
+}
+
+static int refuse_without_answer(struct host *h, const struct peers *hosts)
+{
+    for (unsigned i = 0; i < hosts->n; i++)
+        if (!hosts->answers[i].is_silent)
+            return peers_refuse_unclear(hosts, i, h);
+    HOST_REFUSE(h, "no other member responds: %s", hosts->answers[0].err.text);
+    return host_advise(h, "Start the members, or check the addresses and the firewall.");
+}
+
+/* A host may be behind the others. So one that expects this member is believed, unless another one
+ * knows that the same member has started since. */
+static int find_cluster(struct joining *j, struct host *h)
+{
+    const struct founder self = {.name = span_of(h->options.name),
+                                 .n_peer_urls = h->options.advertise_peer.n,
+                                 .peer_urls = h->options.advertise_peer.text};
+    struct remote_answer said[LIMIT_MEMBERS];
+    unsigned n = 0;
+
+    for (const struct join_answer *a = j->hosts.answers; a < j->hosts.answers + j->hosts.n; a++)
+        if (a->rv == 0)
+            said[n++] = (struct remote_answer){&a->remote, a->from};
+    if (n == 0)
+        return refuse_without_answer(h, &j->hosts);
+
+    int first = remote_members_first_to_join(said, n, &self, 0, &j->member_id, &h->err);
+
+    for (unsigned i = 0; i < n; i++) {
+        const struct command_member *own = peers_find_own(said[i].remote, h);
+
+        if (own != NULL && own->n_client_urls > 0 && (first < 0 || own->id == j->member_id))
+            return refuse_started(h, said[i].from);
+    }
+    if (first == ERR_NOT_FOUND)
+        return refuse_unknown(h, said[0].remote);
+    j->cluster = first >= 0 ? said[first].remote : NULL;
+    return first >= 0 ? 0 : first;
+}
+
+/* A new member calls the others at the addresses in the cluster's list, and would be stuck if they
+ * had all moved. */
+static int check_listed_addresses(const struct joining *j, struct host *h)
+{
+    struct peers listed = {0};
+    struct buf urls = {0};
+    bool is_reached = false;
+
+    peers_add_other_members(&listed, h, j->cluster);
+
+    int rv = peers_ask(&listed, h);
+
+    for (unsigned i = 0; rv == 0 && i < listed.n; i++)
+        is_reached = is_reached || listed.answers[i].remote.cluster_id == j->cluster->cluster_id;
+    if (rv == 0 && !is_reached) {
+        peers_print(&listed, &urls);
+        HOST_REFUSE(h, "a member responds, but none at the addresses in its list: %s",
+                    buf_cstr(&urls));
+        rv = host_advise(h, "If it has a new address, first record that. copse status prints the "
+                            "command.");
+    }
+    buf_fini(&urls);
+    peers_fini(&listed);
+    return rv;
+}
+
+static int check(struct joining *j, struct host *h, const struct peers *given)
+{
+    struct peers members = {0};
+
+    for (unsigned i = 0; i < given->n; i++)
+        peers_add_other(&j->hosts, h, given->urls[i]);
+    if (j->hosts.n == 0)
+        return HOST_REFUSE(h, "name another member than this host, which is %s", h->options.name);
+
+    int rv = peers_ask(&j->hosts, h);
+
+    if (rv == 0)
+        rv = find_cluster(j, h);
+    if (rv == 0)
+        rv = check_listed_addresses(j, h);
+    if (rv != 0)
+        return rv;
+    peers_add_members(&members, j->cluster);
+    return variables_plan_join(h, &members, &j->line);
+}
+
+/* Data that already belongs to the expected member is from an interrupted join. It stays, because
+ * that member may have voted. */
+static int join(struct joining *j, struct host *h)
+{
+    bool has_begun = h->data.member_id == j->member_id &&
+                     h->data.members.cluster_id == j->cluster->cluster_id,
+         has_moved;
+    int rv = host_begin_changes(h);
+
+    if (rv == 0)
+        rv = variables_append(h, &j->line);
+    if (rv == 0 && !has_begun)
+        rv = host_set_aside(h, &has_moved);
+    if (rv == 0)
+        rv = host_start(h);
+    if (rv == 0)
+        rv = peers_wait_until_started(h, CATCH_UP_LIMIT_S);
+    if (rv == -ETIMEDOUT)
+        return HOST_REFUSE(h, "%s has not caught up yet, but goes on by itself: see copse status",
+                           h->options.name);
+    if (rv == 0)
+        printf("%s has joined, and has all data.\n", h->options.name);
+    return rv;
+}
+
+int service_join(struct host *h, const struct opts *o)
+{
+    struct joining j = {.cluster = NULL};
+    struct options storage = {.name = NULL};
+    struct peers given = {0};
+    int rv = host_read_stopped(h);
+
+    if (rv == 0)
+        rv = host_check_startable(h);
+    if (rv == 0 && !host_has_address(h)) {
+        HOST_REFUSE(h, "the settings of this host have no address");
+        rv = host_advise_address(h);
+    }
+    if (rv == 0)
+        rv = peers_read(&given, h, o->args[0], &storage);
+    if (rv == 0)
+        rv = check(&j, h, &given);
+    if (rv == 0)
+        rv = join(&j, h);
+    peers_fini(&j.hosts);
+    buf_fini(&j.line);
+    options_fini(&storage);
+    return rv;
+}

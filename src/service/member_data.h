@@ -1,0 +1,28 @@
+/* What a data directory says about its member. Reading it changes nothing, needs little memory, and
+ * works beside a running server. */
+#pragma once
+
+#include "cluster/membership/member_table.h"
+#include "cluster/membership/remote_members.h"
+
+enum data_state {
+    DATA_NONE, /* also a log without any entry */
+    DATA_INTACT,
+    DATA_DAMAGED, /* or not readable for another reason */
+};
+
+struct member_data {
+    enum data_state state;
+    struct err damage;
+    bool is_in_use; /* a process has its lock */
+    /* The rest is zero unless the data is intact. */
+    uint64_t member_id, last_term, last_index;
+    struct remote_members members; /* as of the last entry, committed or not */
+    struct member_table table;     /* which `members` points into */
+};
+
+/* Shows its progress under the name COMMAND. */
+void member_data_read(struct member_data *d, const char *data_dir, const char *command);
+void member_data_fini(struct member_data *d);
+/* OUT borrows from TABLE. */
+void member_data_list(const struct member_table *table, struct remote_members *out);

@@ -1,0 +1,243 @@
+#include "service/old_data.h"
+
+#include "base/buf.h"
+#include "base/mem.h"
+#include "storage/disk/datadir.h"
+#include "storage/disk/diskio.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+/* The old directory has this suffix until the log has followed, so the next run can find it. */
+#define PART ".part"
+
+struct places {
+    char *member, *part, *old, *old_wal; /* owned; `old_wal` may be NULL */
+};
+
+static bool has_type(const char *path, mode_t type)
+{
+    struct stat st;
+
+    return lstat(path, &st) == 0 && (st.st_mode & S_IFMT) == type;
+}
+
+static bool exists(const char *path)
+{
+    struct stat st;
+
+    return path != NULL && lstat(path, &st) == 0;
+}
+
+/* A directory that is missing will be created, and the helper has checked that it can be. */
+static int check_writable(const char *dir, struct err *e)
+{
+    if (faccessat(AT_FDCWD, dir, R_OK | W_OK | X_OK, AT_EACCESS) == 0 || errno == ENOENT)
+        return 0;
+    err_sys(e, errno, "the user of copse.service cannot write to %s", dir);
+    err_add(e, ". Is its disk mounted?");
+    return e->code;
+}
+
+int old_data_check(const char *data_dir, const char *wal_dir, struct err *e)
+{
+    char *member = datadir_join(data_dir, "member"), *link = datadir_join(member, "wal");
+    struct stat linked, set;
+    int rv = check_writable(data_dir, e);
+
+    if (rv == 0 && wal_dir != NULL)
+        rv = check_writable(wal_dir, e);
+    if (rv == 0 && has_type(member, S_IFLNK))
+        rv = err_set(e, ERR_FOREIGN,
+                     "%s is a link. Set data-dir to the directory that really holds the data",
+                     member);
+    if (rv == 0 && has_type(link, S_IFLNK) && stat(link, &linked) == 0 &&
+        (wal_dir == NULL || stat(wal_dir, &set) != 0 || set.st_dev != linked.st_dev ||
+         set.st_ino != linked.st_ino))
+        rv = err_set(e, ERR_FOREIGN,
+                     "the write-ahead log is in the directory that %s links to, but the settings "
+                     "do not name it. Set wal-dir to that directory",
+                     link);
+    mem_free(member);
+    mem_free(link);
+    return rv;
+}
+
+static int sync_parent(const char *path, struct err *e)
+{
+    char *parent = mem_printf("%.*s/.", (int)(strrchr(path, '/') - path), path);
+    int rv = diskio_sync_dir(&diskio_system, parent, e);
+
+    mem_free(parent);
+    return rv;
+}
+
+int old_data_move(const char *from, const char *to, struct err *e)
+{
+    int rv = exists(to) ? -EEXIST : diskio_system.rename(NULL, from, to);
+
+    if (rv != 0)
+        return err_sys(e, -rv, "move %s to %s", from, to);
+    rv = sync_parent(to, e);
+    return rv == 0 ? sync_parent(from, e) : rv;
+}
+
+struct moving {
+    const char *from, *to; /* without `to`, the first file ends the walk with 1 */
+    struct err *e;
+};
+
+static int move_file(void *arg, const char *name)
+{
+    const struct moving *m = arg;
+    char *from = datadir_join(m->from, name);
+    char *to = m->to != NULL ? datadir_join(m->to, name) : NULL;
+    int rv = 0;
+
+    if (has_type(from, S_IFREG))
+        rv = to != NULL ? old_data_move(from, to, m->e) : 1;
+
+    mem_free(from);
+    mem_free(to);
+    return rv;
+}
+
+static bool has_files(const char *dir)
+{
+    return dir != NULL &&
+           diskio_system.list(NULL, dir, move_file, &(struct moving){.from = dir}) > 0;
+}
+
+int old_data_move_files(const char *from, const char *to, struct err *e)
+{
+    e->code = 0;
+
+    int rv = diskio_system.list(NULL, from, move_file, &(struct moving){from, to, e});
+
+    return rv == 0 || e->code != 0 ? rv : err_sys(e, -rv, "list %s", from);
+}
+
+static void places_fini(struct places *p)
+{
+    mem_free(p->member);
+    mem_free(p->part);
+    mem_free(p->old);
+    mem_free(p->old_wal);
+}
+
+static struct places places_of(const char *data_dir, const char *wal_dir, const char *name)
+{
+    return (struct places){.member = datadir_join(data_dir, "member"),
+                           .part = mem_printf("%s/%s" PART, data_dir, name),
+                           .old = datadir_join(data_dir, name),
+                           .old_wal =
+                               wal_dir != NULL ? mem_printf("%s/%s-wal", wal_dir, name) : NULL};
+}
+
+static struct places new_places(const char *data_dir, const char *wal_dir)
+{
+    for (time_t now = time(NULL);; now++) {
+        char name[sizeof("old-20260302-140000") + 16] = "old-";
+        struct tm utc = {0};
+
+        gmtime_r(&now, &utc);
+        strftime(name, sizeof(name), "old-%Y%m%d-%H%M%S", &utc);
+
+        struct places p = places_of(data_dir, wal_dir, name);
+
+        if (!exists(p.part) && !exists(p.old) && !exists(p.old_wal))
+            return p;
+        places_fini(&p);
+    }
+}
+
+/* Keeps the newest name of an unfinished directory, without its suffix. */
+static int find_part(void *newest, const char *name)
+{
+    if (fnmatch("old-[0-9]*-[0-9]*" PART, name, 0) != 0)
+        return 0;
+
+    struct span base = span_make(name, strlen(name) - strlen(PART));
+
+    if (span_cmp(base, buf_as_span(newest)) > 0) {
+        buf_clear(newest);
+        buf_span(newest, base);
+    }
+    return 0;
+}
+
+/* Otherwise the old data would lead to the log of the next member. */
+static int relink(const char *member, const char *old_wal, struct err *e)
+{
+    char *link = datadir_join(member, "wal");
+    int rv = 0;
+
+    if (has_type(link, S_IFLNK) && unlink(link) != 0)
+        rv = err_sys(e, errno, "remove %s", link);
+    if (rv == 0 && exists(member) && !exists(link)) {
+        rv = diskio_sync_dir(&diskio_system, member, e);
+        if (rv == 0 && symlink(old_wal, link) != 0)
+            rv = err_sys(e, errno, "make the link %s", link);
+        if (rv == 0)
+            rv = diskio_sync_dir(&diskio_system, member, e);
+    }
+    mem_free(link);
+    return rv;
+}
+
+static int move_all(const struct places *p, const char *wal_dir, struct err *e)
+{
+    char *old_member = datadir_join(p->part, "member");
+    int rv = datadir_make(p->part, e);
+
+    if (rv == 0 && exists(p->member))
+        rv = old_data_move(p->member, old_member, e);
+    if (rv == 0 && wal_dir != NULL) {
+        rv = datadir_make(p->old_wal, e);
+        if (rv == 0)
+            rv = old_data_move_files(wal_dir, p->old_wal, e);
+        if (rv == 0)
+            rv = relink(old_member, p->old_wal, e);
+    }
+    mem_free(old_member);
+    return rv == 0 ? old_data_move(p->part, p->old, e) : rv;
+}
+
+/* An unfinished directory beside a member is either empty, or from an earlier life of this host. */
+static struct places choose_places(const char *data_dir, const char *wal_dir,
+                                   const char *unfinished)
+{
+    if (unfinished[0] != '\0') {
+        struct places earlier = places_of(data_dir, wal_dir, unfinished);
+
+        if (!exists(earlier.member))
+            return earlier;
+        (void)rmdir(earlier.part);
+        places_fini(&earlier);
+    }
+    return new_places(data_dir, wal_dir);
+}
+
+int old_data_set_aside(const char *data_dir, const char *wal_dir, bool *has_moved, struct err *e)
+{
+    struct buf unfinished = {0};
+    int rv = diskio_system.list(NULL, data_dir, find_part, &unfinished);
+    struct places p = choose_places(data_dir, wal_dir, buf_cstr(&unfinished));
+
+    rv = rv == 0 || rv == -ENOENT ? 0 : err_sys(e, -rv, "list %s", data_dir);
+    *has_moved = exists(p.member) || exists(p.part) || has_files(wal_dir);
+    if (rv == 0 && *has_moved)
+        rv = move_all(&p, wal_dir, e);
+    if (rv == 0 && *has_moved)
+        printf("The old data is in %s.\n", p.old);
+    if (rv == 0 && *has_moved && wal_dir != NULL)
+        printf("The old write-ahead log is in %s.\n", p.old_wal);
+    places_fini(&p);
+    buf_fini(&unfinished);
+    return rv;
+}

@@ -1,0 +1,206 @@
+#include "service/restored_members.h"
+
+#include "client/program/shell.h"
+#include "server/serve/bootstrap.h"
+#include "service/peers.h"
+
+/* That of `copse restore`, so that a member restored with that command fits in. */
+#define TOKEN SPAN("etcd-cluster")
+/* A server that began without an address keeps this URL in its list until `member update`. */
+#define DEFAULT_PEER_URL SPAN("http://localhost:2380")
+
+/* A member that was announced but never started has no name, and is left out. */
+static bool counts(const struct command_member *m)
+{
+    return m->name.len > 0 && m->n_peer_urls > 0;
+}
+
+static void add_member(struct buf *list, struct span name, const struct span *urls, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        buf_printf(list, "%s%.*s=%.*s", list->len > 0 ? "," : "", (int)name.len, name.ptr,
+                   (int)urls[i].len, urls[i].ptr);
+}
+
+/* In the order of their names, so that a person can compare two lists. */
+static void add_members(struct buf *list, const struct remote_members *members)
+{
+    bool is_added[LIMIT_MEMBERS] = {false};
+
+    for (unsigned round = 0; round < members->n; round++) {
+        const struct command_member *first = NULL;
+
+        for (unsigned i = 0; i < members->n; i++)
+            if (!is_added[i] && (first == NULL || span_cmp(members->m[i].name, first->name) < 0))
+                first = &members->m[i];
+        is_added[first - members->m] = true;
+        if (counts(first))
+            add_member(list, first->name, first->peer_urls, first->n_peer_urls);
+    }
+}
+
+static const struct command_member *find_address(const struct remote_members *members,
+                                                 struct span url)
+{
+    for (const struct command_member *m = members->m; m < members->m + members->n; m++)
+        for (unsigned i = 0; counts(m) && i < m->n_peer_urls; i++)
+            if (initial_cluster_same_address(m->peer_urls[i], url))
+                return m;
+    return NULL;
+}
+
+/* `join` has no names, so they come from the backup where it has the address. */
+static void add_join(struct buf *list, const struct host *h, const struct remote_members *saved)
+{
+    const struct url_list *join = &h->options.join_peers;
+
+    bootstrap_alone(&h->options, list);
+    for (const struct span *url = join->text; url < join->text + join->n; url++) {
+        const struct command_member *m = find_address(saved, *url);
+
+        if (!peers_is_own(h, *url))
+            add_member(list, m != NULL ? m->name : SPAN("NAME"), url, 1);
+    }
+}
+
+/* Whether each member of A has an address that B has too. */
+static bool is_within(const struct remote_members *a, const struct remote_members *b)
+{
+    for (const struct command_member *m = a->m; m < a->m + a->n; m++)
+        if (counts(m) && find_address(b, m->peer_urls[0]) == NULL)
+            return false;
+    return true;
+}
+
+static unsigned count_members(const struct remote_members *members)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < members->n; i++)
+        n += counts(&members->m[i]);
+    return n;
+}
+
+/* A `join` without this member names only some hosts to ask, and may lack others. */
+static bool fits_join(const struct host *h, const struct remote_members *saved)
+{
+    const struct url_list *join = &h->options.join_peers;
+    bool is_whole = false;
+
+    for (const struct span *url = join->text; url < join->text + join->n; url++) {
+        if (find_address(saved, *url) == NULL)
+            return false;
+        is_whole = is_whole || peers_is_own(h, *url);
+    }
+    return !is_whole || join->n >= count_members(saved);
+}
+
+static void advise_list(struct host *h, const char *whose, const struct buf *list)
+{
+    struct buf word = {0};
+
+    shell_word(&word, buf_as_span(list));
+    host_advise(h, "%s:\n  --initial-cluster %s", whose, buf_cstr(&word));
+    buf_fini(&word);
+}
+
+/* Intact data is newer than `join`, which is not kept up to date. */
+static int check_unchanged(struct host *h, const struct remote_members *saved)
+{
+    const struct remote_members *stored = &h->data.members;
+    bool has_data = h->data.state == DATA_INTACT;
+    struct buf theirs = {0}, ours = {0};
+
+    if (has_data ? is_within(saved, stored) && is_within(stored, saved) : fits_join(h, saved))
+        return 0;
+    add_members(&theirs, saved);
+    if (has_data)
+        add_members(&ours, stored);
+    else
+        add_join(&ours, h, saved);
+    HOST_REFUSE(h, "the backup has other members than this host's %s",
+                has_data ? "data" : "setting join");
+    host_advise(h, "If it is the right backup, give the members that the cluster is to have, the "
+                   "same on each host.");
+    advise_list(h, "The backup has", &theirs);
+    advise_list(h, "This host has", &ours);
+    buf_fini(&theirs);
+    buf_fini(&ours);
+    return h->err.code;
+}
+
+/* A single server has nobody to agree with. It takes the URL of its settings, unless the backup may
+ * be that of another host. */
+static bool is_own_single(const struct host *h, const struct remote_members *saved)
+{
+    if (count_members(saved) != 1)
+        return false;
+    return h->data.state == DATA_INTACT || find_address(saved, DEFAULT_PEER_URL) != NULL ||
+           find_address(saved, h->options.advertise_peer.text[0]) != NULL;
+}
+
+/* The copy of a data directory names no members. */
+static int list_members(struct host *h, const struct remote_members *saved, struct buf *list)
+{
+    struct buf stored = {0};
+
+    if (count_members(saved) > 0) {
+        int rv = check_unchanged(h, saved);
+
+        if (is_own_single(h, saved))
+            bootstrap_alone(&h->options, list);
+        else
+            add_members(list, saved);
+        return rv;
+    }
+    if (h->data.state == DATA_INTACT && h->data.members.n > 1)
+        add_members(&stored, &h->data.members);
+    else
+        add_join(&stored, h, saved);
+    HOST_REFUSE(h, "the backup does not name its members");
+    host_advise(h, "Give all members that the cluster is to have, the same on each host.");
+    advise_list(h, "This host has", &stored);
+    buf_fini(&stored);
+    return h->err.code;
+}
+
+static int find_self(struct host *h, const struct initial_cluster *all, struct buf *list,
+                     const struct founder **self)
+{
+    const struct options *o = &h->options;
+
+    for (*self = all->founders; *self < all->founders + all->n; ++*self)
+        if (initial_cluster_same_urls(o->advertise_peer.text, o->advertise_peer.n,
+                                      (*self)->peer_urls, (*self)->n_peer_urls))
+            return 0;
+    if (!host_has_address(h)) {
+        HOST_REFUSE(h, "the members are %s, but the settings of this host have no address",
+                    buf_cstr(list));
+        return host_advise_address(h);
+    }
+    HOST_REFUSE(h, "this member, %s=%s, is not among %s", o->name, o->initial_advertise_peer_urls,
+                buf_cstr(list));
+    return host_advise(h,
+                       "If this is the right host and backup, give all present members, the same "
+                       "on each host:\n  --initial-cluster %s=%s%s",
+                       o->name, o->initial_advertise_peer_urls, all->n > 1 ? ",..." : "");
+}
+
+int restored_members_choose(struct host *h, const char *given, const struct remote_members *saved,
+                            struct initial_cluster *out, const struct founder **self)
+{
+    struct buf list = {0};
+    int rv = 0;
+
+    *out = (struct initial_cluster){.n = 0};
+    if (given[0] != '\0')
+        buf_span(&list, span_of(given));
+    else
+        rv = list_members(h, saved, &list);
+    if (rv == 0)
+        rv = initial_cluster_parse(out, buf_cstr(&list), TOKEN, "initial-cluster", &h->err);
+    if (rv == 0)
+        rv = find_self(h, out, &list, self);
+    buf_fini(&list);
+    return rv;
+}

@@ -1,0 +1,134 @@
+#include "service/unit.h"
+
+#include "base/durable_file.h"
+#include "base/mem.h"
+#include "service/systemctl.h"
+#include "storage/disk/diskio.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define SERVICE  "copse.service"
+#define SOCKET   "copse.socket"
+#define UNIT_DIR "/etc/systemd/system"
+#define NOTE_DIR "/etc/copse"
+/* Exists while the socket is disabled only because of us. The unit removes it at each start. */
+#define SOCKET_NOTE NOTE_DIR "/socket.stopped"
+
+static enum unit_activity activity_of(const struct buf *shown)
+{
+    if (systemctl_property_is(shown, "ActiveState", "active") ||
+        systemctl_property_is(shown, "ActiveState", "reloading"))
+        return UNIT_RUNNING;
+    if (span_starts(systemctl_property(shown, "SubState"), SPAN("auto-restart")))
+        return UNIT_FAILED;
+    if (systemctl_property_is(shown, "ActiveState", "activating"))
+        return UNIT_STARTING;
+    /* A start that waits for another unit leaves the previous state in place. */
+    if (systemctl_property(shown, "Job").len > 0)
+        return UNIT_STARTING;
+    return systemctl_property_is(shown, "ActiveState", "failed") ? UNIT_FAILED : UNIT_STOPPED;
+}
+
+static int look_at(const char *name, struct unit *u, struct err *e)
+{
+    struct buf shown = {0};
+    int rv =
+        SYSTEMCTL(&shown, e, "show", "-p",
+                  "LoadState,ActiveState,SubState,Job,UnitFileState,NRestarts,StatusText", name);
+    struct span status = systemctl_property(&shown, "StatusText");
+
+    *u = (struct unit){
+        .activity = activity_of(&shown),
+        .is_enabled = span_starts(systemctl_property(&shown, "UnitFileState"), SPAN("enabled")),
+        .has_restarted = !systemctl_property_is(&shown, "NRestarts", "0")};
+    snprintf(u->status, sizeof(u->status), "%.*s", (int)status.len, status.ptr);
+    if (rv == 0 && systemctl_property_is(&shown, "LoadState", "masked"))
+        rv = err_set(e, ERR_FOREIGN,
+                     "%s is masked. If this is the right host, run: systemctl "
+                     "unmask %s",
+                     name, name);
+    else if (rv == 0 && systemctl_property_is(&shown, "LoadState", "not-found"))
+        rv = err_set(e, ERR_NOT_FOUND, "%s is not installed on this host", name);
+    buf_fini(&shown);
+    return rv;
+}
+
+static int look_at_socket(struct unit *u, struct err *e)
+{
+    int rv = look_at(SOCKET, u, e);
+
+    return rv == ERR_NOT_FOUND || rv == ERR_FOREIGN ? 0 : rv;
+}
+
+int unit_look(struct unit *u, struct err *e)
+{
+    return look_at(SERVICE, u, e);
+}
+
+static int sync_wants(void *e, const char *name)
+{
+    const char *suffix = strrchr(name, '.');
+
+    if (suffix == NULL || strcmp(suffix, ".wants") != 0)
+        return 0;
+
+    char *path = mem_printf(UNIT_DIR "/%s", name);
+    int rv = diskio_sync_dir(&diskio_system, path, e);
+
+    mem_free(path);
+    return rv == -ENOENT ? 0 : rv;
+}
+
+/* systemctl does not sync the links that enable a unit, so a power cut could undo its work. */
+static int sync_links(struct err *e)
+{
+    int rv = diskio_sync_dir(&diskio_system, UNIT_DIR, e);
+
+    return rv == 0 ? diskio_system.list(NULL, UNIT_DIR, sync_wants, e) : rv;
+}
+
+static int disable_socket(struct err *e)
+{
+    int rv = durable_file_make_directory(AT_FDCWD, NOTE_DIR, 0755, e);
+
+    if (rv == 0 || rv == -EEXIST)
+        rv = durable_file_replace(AT_FDCWD, SOCKET_NOTE, SPAN(""), 0600, e);
+    return rv == 0 ? SYSTEMCTL(NULL, e, "disable", "--now", SOCKET) : rv;
+}
+
+int unit_disable(struct err *e)
+{
+    struct unit socket;
+    int rv = look_at_socket(&socket, e);
+
+    if (rv == 0 && (socket.is_enabled || socket.activity == UNIT_RUNNING))
+        rv = disable_socket(e);
+    if (rv == 0)
+        rv = SYSTEMCTL(NULL, e, "disable", "--now", SERVICE);
+    return rv == 0 ? sync_links(e) : rv;
+}
+
+static bool uses_socket(void)
+{
+    return access(SOCKET_NOTE, F_OK) == 0;
+}
+
+const char *unit_names(void)
+{
+    return uses_socket() ? SOCKET " copse" : "copse";
+}
+
+int unit_enable(struct err *e)
+{
+    int rv = uses_socket() ? SYSTEMCTL(NULL, e, "enable", "--now", SOCKET) : 0;
+
+    if (rv == 0)
+        rv = SYSTEMCTL(NULL, e, "enable", SERVICE);
+    if (rv == 0)
+        rv = sync_links(e);
+    if (rv == 0)
+        rv = durable_file_remove(AT_FDCWD, SOCKET_NOTE, e);
+    return rv == 0 ? SYSTEMCTL(NULL, e, "start", "--no-block", SERVICE) : rv;
+}

@@ -1,0 +1,30 @@
+/* Looks at, stops and starts copse.service, together with copse.socket where that is in use.
+ * All functions need root. */
+#pragma once
+
+#include "base/err.h"
+
+#define UNIT_STATUS_BYTES 320
+
+enum unit_activity {
+    UNIT_STOPPED,
+    UNIT_FAILED, /* also while systemd waits to start it again */
+    UNIT_STARTING,
+    UNIT_RUNNING,
+};
+
+struct unit {
+    enum unit_activity activity;
+    bool is_enabled;                /* it starts at boot, or when a client connects */
+    bool has_restarted;             /* after a failure */
+    char status[UNIT_STATUS_BYTES]; /* what the server has last told systemd */
+};
+
+/* ERR_NOT_FOUND if the unit is not installed. */
+int unit_look(struct unit *u, struct err *e) CP_MUST_CHECK;
+/* Stops the server, also for the next boot. Notes on disk if the socket was in use. */
+int unit_disable(struct err *e) CP_MUST_CHECK;
+/* Returns the units that unit_enable would enable, as words for systemctl. */
+const char *unit_names(void);
+/* Enables the units and begins their start, without waiting for it. */
+int unit_enable(struct err *e) CP_MUST_CHECK;

@@ -1,0 +1,117 @@
+"""What the stand-in for systemctl in lan.py needs for copse.service, its drop-ins, and the copy that `copse service` makes of it.
+
+    server_unit.py cat|show UNIT      prints what systemctl would, with all properties that copse asks for
+    server_unit.py run UNIT PID-FILE  becomes the service
+    server_unit.py start UNIT         runs a unit of Type=oneshot to its end
+
+It knows only the syntax that our units and tests use. A program runs this on a machine of the test, many times, so it imports little."""
+import os
+import sys
+
+STATE = "/var/lib/units/"
+
+
+def read(path):
+    try:
+        with open(path, encoding="utf-8", errors="replace") as f:
+            return f.read()
+    except FileNotFoundError:
+        return None
+
+
+def text_of(unit):
+    """None if there is no such unit."""
+    paths = [path for top in ("/etc", "/run") if os.path.exists(path := "%s/systemd/system/%s.service" % (top, unit))]
+    drop_ins = "/etc/systemd/system/%s.service.d/" % unit
+    if paths and os.path.isdir(drop_ins):
+        paths += [drop_ins + name for name in sorted(os.listdir(drop_ins))]
+    return "\n".join("# %s\n%s" % (path, read(path)) for path in paths) or None
+
+
+def settings_of(unit):
+    """The values of each setting. An empty one removes those before it."""
+    settings = {}
+    for line in (text_of(unit) or "").replace("\\\n", " ").splitlines():
+        name, has_value, value = line.partition("=")
+        if has_value and not line.startswith("#"):
+            settings[name] = settings.get(name, []) + [value.replace("%N", unit)] if value else []
+    return settings
+
+
+def words_of(command):
+    before, _, script = command.lstrip("-+").partition("'")
+    return before.split() + ([script.removesuffix("'")] if script else [])
+
+
+def environment_of(settings):
+    lines = list(settings.get("Environment", []))
+    for path in settings.get("EnvironmentFile", []):
+        text = read(path.lstrip("-"))
+        if text is None and not path.startswith("-"):
+            sys.exit("there is no " + path)
+        lines += (text or "").splitlines()
+    pairs = [line.strip().split("=", 1) for line in lines if "=" in line and not line.lstrip().startswith("#")]
+    return {**os.environ, **{name: value.strip("\"'") for name, value in pairs}}
+
+
+def run(unit, pid_file=None):
+    settings = settings_of(unit)
+    environment = environment_of(settings)
+    if pid_file:
+        with open(pid_file, "w", encoding="ascii") as f:
+            f.write("%d\n" % os.getpid())
+    os.chdir("/")
+    for name in settings.get("StateDirectory", []):
+        os.makedirs("/var/lib/" + name, exist_ok=True)
+    for command in settings.get("ExecStartPre", []):
+        words = words_of(command)
+        if os.spawnve(os.P_WAIT, words[0], words, environment) != 0 and not command.startswith("-"):
+            sys.exit(1)
+    for target in settings.get("StandardOutput", []):
+        os.dup2(os.open(target.removeprefix("file:"), os.O_WRONLY | os.O_CREAT, 0o600), 1)
+    words = [word.replace("$$", "$") for word in words_of(settings["ExecStart"][0])]
+    os.execve(words[0], words, environment)
+
+
+def start(unit):
+    os.dup2(os.open(STATE + unit + ".messages", os.O_WRONLY | os.O_CREAT | os.O_APPEND), 2)
+    run(unit)
+
+
+def activity_of(unit):
+    """ActiveState and StatusText. The server is ready when its log says so."""
+    if unit == "copse.socket":
+        return "active" if os.path.exists("/run/copse.socket") else "inactive", ""
+    is_running = os.path.exists(STATE + unit + ".pid")
+    log = (read(STATE + unit + ".log") or "").encode()[int(read(STATE + unit + ".offset") or 0):].decode(errors="replace")
+    if is_running:
+        return "active" if "server.serving" in log else "activating", ""
+    if read(STATE + unit + ".status") in (None, "0\n"):
+        return "inactive", ""
+    return "failed", log.rstrip().rpartition("\n")[2].removeprefix("copse: ")
+
+
+def show(unit):
+    state, status = activity_of(unit)
+    is_enabled = unit in (read("/etc/enabled") or "").split()
+    print("LoadState=" + ("loaded" if text_of(unit.removesuffix(".socket")) else "not-found"))
+    print("ActiveState=%s\nSubState=\nJob=\nNRestarts=0\nStatusText=%s" % (state, status))
+    print("UnitFileState=" + ("enabled" if is_enabled else "disabled"))
+    settings = settings_of(unit)
+    print("User=" + "".join(settings.get("User", [])[-1:]))
+
+
+def show_commands(unit):
+    for command in settings_of(unit).get("ExecStart", []):
+        words = words_of(command)
+        print("ExecStart={ path=%s ; argv[]=%s ; ignore_errors=no ; start_time=[n/a] }" % (words[0], " ".join(words)))
+
+
+if __name__ == "__main__":
+    verb, name, *rest = sys.argv[1:]
+    if verb == "cat":
+        print(text_of(name))
+    elif verb == "show":
+        (show_commands if name == "copse-helper" else show)(name)
+    else:
+        {"run": run, "start": start}[verb](name, *rest)

@@ -1,0 +1,244 @@
+#!/usr/bin/env python3
+# suites: address
+"""Each refusal of `copse service` names its reason, and changes no file, no unit and no process."""
+import contextlib
+import fcntl
+import os
+import re
+import shutil
+import socket
+import sys
+import threading
+
+from hosts import addresses, listed, run_on_hosts
+from lib.harness import wait_for
+from lib.released_program import released_program
+
+CHANGING = "restore %s", "continue-alone --without 10.0.0.250", "join 10.0.0.250", "set-aside"
+MANUAL = '"Repair without systemd" in repair.md'
+
+
+def changing(backup):
+    return [words.replace("%s", str(backup)) for words in CHANGING]
+
+
+def damage(host):
+    """In the first record, which others follow, so that it is no torn end."""
+    with open(min(host.data.glob("member/wal/*.wal")), "r+b") as segment:
+        segment.seek(130)
+        segment.write(b"damage")
+
+
+@contextlib.contextmanager
+def stranger():
+    """A server that is not copse. Yields its URL."""
+    def serve():
+        with contextlib.suppress(OSError):
+            while True:
+                with listener.accept()[0] as s:
+                    s.recv(4096)
+                    s.sendall(b"HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
+
+    with socket.create_server(("10.0.0.254", 0)) as listener:
+        thread = threading.Thread(target=serve)
+        thread.start()
+        try:
+            yield "http://10.0.0.254:%d" % listener.getsockname()[1]
+        finally:
+            listener.shutdown(socket.SHUT_RDWR)
+            thread.join()
+
+
+def test_beside_a_running_cluster(site):
+    m1, m2, m3 = hosts = site.cluster()
+    backup = m1.back_up()
+    for words in changing(backup):
+        m3.refuses(words, "the member m3 runs on this host, " + m3.address, "copse service disable")
+    m3.disable()
+    m3.refuses("restore %s" % backup, "a server with other data or members runs at", "replace it instead")
+    m3.refuses("restore %s --initial-cluster %s" % (backup, listed([m3])), "a server with other data or members runs at")
+    m3.refuses("join " + addresses(hosts), "still counts this host as a member with data", "systemctl enable --now copse\n")
+    m3.refuses("continue-alone --without " + addresses([m1, m2]), "a server runs at", "replace the lost members")
+    m3.refuses("continue-alone --without 10.0.0.250", "a server runs at")  # the data knows the others
+    m1.until("member remove m3")
+    wait_for(lambda: "m3" not in m1.client("member list").stdout + m2.client("member list").stdout, "m3 is still listed")
+    m3.refuses("join " + addresses(hosts), "does not expect " + m3.peer_url, "copse member add m3 " + m3.peer_url)
+    m1.until("member add m4 http://10.0.0.250:2380")
+    m3.refuses("join " + m1.address, "the cluster expects http://10.0.0.250:2380, but the settings of this host say " + m3.peer_url)
+
+
+def test_continue_alone(site):
+    m1, m2, m3 = hosts = site.cluster()
+    for host in hosts:
+        host.disable()
+    for others in [m1, m2, m3], [m2, m1, m3], [m2, m3, m1]:
+        m1.refuses("continue-alone --without " + addresses(others), "this host is m1", "only on the member that is to continue")
+    m1.refuses("continue-alone --without m1,m2", "this host is m1")
+    m1.refuses("continue-alone --without 10.0.0.2:x", "10.0.0.2:x")
+    with stranger() as url:
+        m1.refuses("continue-alone --without %s,%s" % (m2.address, url), "a server responds at %s, but cannot be asked" % url)
+    m1.must("copse service continue-alone --without " + addresses([m2, m3]))
+    m1.refuses("continue-alone --without " + addresses([m2, m3]), "If you have typed this command before, it is done")
+    m2.refuses("continue-alone --without " + addresses([m3, m1]), "a server runs at " + m1.peer_url, "let m2 join it")
+    m1.disable()
+    damage(m2)
+    assert "m2 has damaged data: " in m2.must("copse service show")
+    m2.refuses("continue-alone --without " + addresses([m1, m3]), "the data of m2 is damaged", "Choose a member whose data is intact")
+    shutil.rmtree(m3.data / "member")
+    m3.refuses("continue-alone --without " + addresses([m1, m2]), "m3 has no data")
+
+
+def test_backups_with_other_members(site):
+    m1, m2, m3 = hosts = site.cluster()
+    backup = m1.back_up()
+    m1.until("member remove m3")
+    wait_for(lambda: "m3" not in m1.client("member list").stdout, "m3 is still listed")
+    for host in hosts:
+        host.disable()
+    both = "The backup has:\n  --initial-cluster %s\n", "This host has:\n  --initial-cluster %s\n"
+    text = m1.refuses("restore %s" % backup, "other members than this host's data").replace("'", "")
+    assert both[0] % listed(hosts) in text and both[1] % listed([m1, m2]) in text, text
+    shutil.rmtree(m1.data / "member")
+    m1.set("COPSE_JOIN=" + addresses([m1, m2]))
+    text = m1.refuses("restore %s" % backup, "other members than this host's setting join").replace("'", "")
+    assert both[1] % listed([m1, m2]) in text, text
+    m1.set("COPSE_JOIN=%s,10.0.0.250,%s" % (m2.address, m3.address))
+    m1.refuses("restore %s" % backup, "NAME=http://10.0.0.250:2380")
+    m1.refuses("restore %s --initial-cluster %s" % (backup, listed([m2, m3])), "m1=%s, is not among" % m1.peer_url)
+    m1.refuses("restore %s --initial-cluster m1" % backup, "initial-cluster")
+    with stranger() as url:
+        m1.refuses("restore %s --initial-cluster %s,m2=%s" % (backup, listed([m1]), url), "cannot be asked")
+    site.host("other").refuses("restore %s" % backup, "is not among " + listed(hosts))
+    site.host(has_address=False).refuses("restore %s" % backup, "have no address", "COPSE_ADDRESS")
+
+
+def test_bad_backups(site):
+    host = site.server()
+    backup = host.back_up()
+    host.must("copse backup --data-dir /var/lib/copse --backup-dir /var/lib/copy")
+    host.until("rm /k")
+    empty = host.back_up()
+    host.disable()
+    whole = backup.read_bytes()
+    for name, content in ("cut", whole[:len(whole) // 2]), ("edited", whole.replace(b"first", b"fIrst")), ("blank", b""), ("text", b"hi\n"):
+        path = backup.with_suffix(backup.suffix + name)
+        path.write_bytes(content)
+        host.refuses("restore %s" % path, "the backup cannot be used")
+    host.refuses("restore missing", "open missing: No such file")
+    host.refuses("restore /etc/default", "the backup cannot be used")
+    host.refuses("restore %s" % empty, "has no keys", "--allow-empty")
+    host.refuses("restore /var/lib/copy", "does not name its members", listed([host]))
+    other = site.server()
+    other.disable()
+    other.refuses("restore %s" % backup, "other members than this host's data")
+    site.host().refuses("restore %s" % backup, "is not among")
+    assert "which has 0 keys" in host.must("copse service restore --allow-empty %s" % empty)
+
+
+def test_join(site):
+    m1, m2 = site.server(), site.host("m2")
+    site.host(has_address=False).refuses("join " + m1.address, "have no address")
+    m2.refuses("join " + m2.address, "name another member")
+    m2.refuses("join http://10.0.0.254:1", "no other member responds")
+    with stranger() as url:
+        m2.refuses("join " + url, "cannot be asked")
+    m1.until("member update m1 http://10.0.0.254:1")
+    m1.until("member add m2 " + m2.peer_url)
+    m2.refuses("join " + m1.address, "none at the addresses in its list: http://10.0.0.254:1")
+
+
+def test_join_needs_its_line(site):
+    m1, m2 = site.server(), site.host("m2")
+    m1.until("member add m2 " + m2.peer_url)
+    m2.drop_in("ExecStart=", "ExecStart=%s/bin/copse serve --join 10.0.0.250" % site.lan.top)
+    m2.refuses("join " + m1.address, "would have no effect in /etc/default/copse")
+    m2.drop_in("EnvironmentFile=" + str(site.lan.write(m2.address + "/more", "COPSE_JOIN=10.0.0.250\n")))
+    m2.refuses("join " + m1.address, "would have no effect in /etc/default/copse")
+
+
+def test_settings_and_directories(site):
+    host = site.server()
+    backup = host.back_up()
+    host.disable()
+    good = host.variables.read_text()
+    for line, reason in (("COPSE_FORCE_NEW_CLUSTER=true", "comes from COPSE_FORCE_NEW_CLUSTER"), ("COPSE_PROXY=on", "a proxy"),
+                         ("COPSE_HEARTBEAT_INTERVAL=soon", "cannot start with its settings: invalid value"),
+                         ("COPSE_CERT_FILE=/missing.pem\nCOPSE_KEY_FILE=/missing.pem", "/missing.pem")):
+        host.variables.write_text(good + line + "\n")
+        for words in changing(backup)[:3]:
+            host.refuses(words, reason)
+    shown = host.sh("copse service show")
+    assert shown.returncode == 1 and "m1 has its last write" in shown.stdout and "/missing.pem" in shown.stderr, shown
+    host.variables.write_text(good)
+    with open(host.data / "member/lock", encoding="ascii") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        host.refuses("set-aside", "a process outside of copse.service uses /var/lib/copse")
+    host.must("mv /var/lib/copse/member/wal /var/lib/wal && ln -s /var/lib/wal /var/lib/copse/member/wal")
+    host.refuses("set-aside", "Set wal-dir")
+    host.drop_in("EnvironmentFile=/missing")
+    host.refuses("set-aside", "systemd cannot run copse with the settings of copse.service")
+
+
+def test_a_full_disk_changes_nothing(site):
+    host = site.server()
+    backup = host.back_up()
+    host.disable()
+    host.must("cp -a /var/lib/copse /var/lib/saved && mount -t tmpfs -o size=20m tmpfs /var/lib/copse && cp -a /var/lib/saved/* "
+              "/var/lib/copse && ! cp /dev/zero /var/lib/copse/filler")
+    host.refuses("restore %s" % backup, "No space left", "must hold the new data beside the old")
+    assert host.must("diff -r /var/lib/saved/member /var/lib/copse/member && ls /var/lib/copse") == "filler\nmember\n"
+
+
+def never_runs(host, command, reason):
+    """COMMAND would leave data if it were started."""
+    host.drop_in("ExecStart=", "ExecStart=" + command)
+    for words in "show", *changing("/etc/hosts"):
+        host.refuses(words, reason, MANUAL)
+    disabled = host.sh("copse service disable")
+    assert disabled.returncode == 0 and "The server is stopped" in disabled.stdout and reason in disabled.stderr, disabled
+    assert not host.data.exists()
+
+
+def test_a_unit_with_a_wrapper(site):
+    host, program = site.host(), "%s/bin/copse" % site.lan.top
+    wrapper = site.lan.write(host.address + "/copse", "#!/bin/sh\nexec env -i %s serve --data-dir /var/lib/copse\n" % program)
+    wrapper.chmod(0o755)
+    never_runs(host, "%s serve" % wrapper, "runs %s, which is not this program" % wrapper)
+    never_runs(host, "/usr/bin/env -i %s serve --data-dir /var/lib/copse" % program, "runs /usr/bin/env")
+    never_runs(host, "/bin/sh -c 'exec env -i %s serve --data-dir /var/lib/copse'" % program, "runs /bin/sh")
+    never_runs(host, "%s serve\nExecStart=%s" % (program, wrapper), "does not run copse directly")
+
+
+def test_a_unit_that_runs_the_last_release(site):
+    host, old = site.host(), released_program("1.8.0")
+    never_runs(host, old + " serve", "runs %s, which is not this program" % old)
+    unit = (host.machine.dir / "etc/systemd/system/copse.service").read_text()
+    packaged = re.search(r"^ExecStart=((?:.*\\\n)*.*)", unit, re.M)[1]
+    never_runs(host, packaged.replace("%s/bin/copse" % site.lan.top, old), "runs %s, which is not this program" % old)
+
+
+def test_without_root_systemd_or_the_unit(site):
+    host = site.host()
+    done = host.sh("unshare --user copse service show")
+    assert done.returncode == 1 and "only root" in done.stderr and MANUAL in done.stderr, done
+    host.must("copse service show")
+    lock = os.open(host.machine.dir / "run/copse-service", os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    host.refuses("set-aside", "another copse service command runs")
+    os.close(lock)
+    (host.machine.dir / "etc/systemd/system/copse.service").unlink()
+    host.refuses("set-aside", "copse.service is not installed", MANUAL)
+    shutil.rmtree(host.machine.dir / "run/systemd")
+    host.refuses("set-aside", "does not run systemd", MANUAL)
+
+
+def test_wrong_words(site):
+    host = site.host()
+    for words in ("show x", "disable m1", "restore", "restore a b", "join", "join ''", "join a b", "continue-alone", "continue-alone a",
+                  "continue-alone --without=", "set-aside x", "join --endpoints a b"):
+        done = host.sh("copse service " + words)
+        assert done.returncode == 2 and done.stderr.startswith("Error:"), done
+
+
+if __name__ == "__main__":
+    sys.exit(run_on_hosts())

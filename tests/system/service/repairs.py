@@ -1,0 +1,205 @@
+#!/usr/bin/env python3
+# suites: address
+"""The repairs that `copse service` makes, with real servers. tools/try-systemd has the same on a real systemd."""
+import re
+import shutil
+import sys
+
+from hosts import addresses, listed, run_on_hosts, wait_until_whole
+from lib.released_program import released_program
+
+
+def old_data(host):
+    """Returns the value of /k in each directory that was set aside."""
+    dumps = [host.must("copse verify %s >/dev/null && copse dump %s" % (path, path)) for path in sorted(host.data.glob("old-*"))]
+    return [re.findall(r'"(first|second)"', text)[-1] for text in dumps]
+
+
+def has_everywhere(hosts, value):
+    for host in hosts:
+        assert host.until("get --quorum /k") == value + "\n"
+
+
+def test_the_examples_of_the_help(site):
+    """They rebuild a cluster and then restore it."""
+    m1, m2, m3 = hosts = site.cluster()
+    backup = m1.back_up()
+    m1.until("set /k second")
+    has_everywhere(hosts, "second")
+
+    def example(host, name):
+        line = re.search(r"^example:\n  (.*)", site.lan.must("copse help service " + name), re.M)[1]
+        return host.must(re.sub(r"10\.0\.0\.(\d)", lambda n: hosts[int(n[1]) - 1].address, line).replace("monday.jsonl", str(backup)))
+
+    assert "m1 is running, and is enabled\npeer URL: %s\n" % m1.peer_url in example(m1, "show")
+    for host in hosts:
+        assert re.search(r"undo that: systemctl enable --now copse\n\w+ has its last write at term \d+, index \d+\n$", example(host, "disable"))
+    said = example(m1, "continue-alone")
+    assert sorted(re.findall(r'Removed the member "(\w+)"', said)) == ["m2", "m3"] and "member update" not in said, said
+    assert "The old data is in /var/lib/copse/old-" in example(m3, "set-aside")
+    assert "has no data to set aside" in example(m3, "set-aside")
+    for host in m2, m3:
+        m1.until("member add %s %s" % (host.name, host.peer_url))
+        assert example(host, "join").endswith("%s has joined, and has all data.\n" % host.name)
+        assert host.client("get /k").stdout == "second\n"
+    for host in hosts:
+        host.disable()
+    assert "Next, restore the same backup" in example(m1, "restore")
+    assert "2 of 3 members are restored" in example(m2, "restore")
+    assert "3 of 3 members are restored" in example(m3, "restore")
+    has_everywhere(hosts, "first")
+    assert [old_data(host) for host in hosts] == [["second"], ["second", "second"], ["second", "second"]]
+    for host in hosts:
+        assert sorted(host.variables.read_text().splitlines()[-1].removeprefix("COPSE_JOIN=").split(",")) == sorted(h.address for h in hosts)
+        assert "FORCE" not in host.variables.read_text()
+        host.machine.power_off()
+    for host in hosts:
+        host.machine.boot()
+    has_everywhere(hosts, "first")
+
+
+def test_beside_members_of_the_last_release(site):
+    old = released_program("1.8.0")
+    m1, m2, m3 = hosts = [site.host("m%d" % n) for n in (1, 2, 3)]
+    for host in hosts:
+        host.set("COPSE_INITIAL_CLUSTER=" + listed(hosts))
+        if host is not m3:
+            host.drop_in("ExecStart=", "ExecStart=%s serve" % old)
+        host.start()
+    m1.until("set /k first")
+    wait_until_whole(hosts)
+    backup = m1.back_up()
+    m3.disable()
+    m1.until("member remove m3")
+    m1.until("member add m3 " + m3.peer_url)
+    m3.must("copse service join " + m1.address)
+    m3.until("set /k second")
+    for host in hosts:
+        host.disable()
+    m1.must("rm -r /var/lib/copse/member && %s restore %s --data-dir /var/lib/copse --name m1 --initial-advertise-peer-urls %s "
+            "--initial-cluster %s" % (old, backup, m1.peer_url, listed(hosts)))
+    m1.start()
+    m3.must("copse service restore %s" % backup)
+    has_everywhere([m1, m3], "first")
+
+
+def test_a_rebuild_at_a_new_address_names_all_whom_it_removes(site):
+    hosts = site.cluster()
+    for host in hosts:
+        host.disable()
+    moved = site.host()
+    shutil.copytree(hosts[0].data, moved.data)
+    (moved.data / "member/forced").touch()  # as if the last start had had --force-new-cluster
+    said = moved.must("copse service continue-alone --without " + hosts[1].address)
+    assert sorted(re.findall(r'Removed the member "(\w+)"', said)) == ["m2", "m3"], said
+    site.lan.must(re.search(r"^  (copse .* member update .*)", said, re.M)[1].replace("--no-sync", "--no-sync --timeout 1m --total-timeout 1m"))
+    moved.until("member add m2 " + hosts[1].peer_url)
+    hosts[1].must(re.search(r"^  (copse service join .*)", said, re.M)[1])
+    has_everywhere([moved, hosts[1]], "first")
+
+
+def test_a_restore_with_other_members(site):
+    old = site.server()
+    old.until("user add root:secret")
+    old.until("auth enable")
+    old.until("-u root:secret backup %s" % (backup := site.lan.top / "with-accounts"))
+    hosts = [site.host("a"), site.host("b")]
+    for host in hosts:
+        assert "Authentication is off" not in host.must("copse service restore %s --initial-cluster %s" % (backup, listed(hosts)))
+    assert hosts[1].until("-u root:secret get --quorum /k") == "first\n"
+
+
+def test_a_single_server_never_starts_empty_after_a_restore(site):
+    """It began without an address, so its backups have the default peer URL."""
+    host = site.host(has_address=False)
+    host.start()
+    host.must("until copse set /k first; do sleep 0.1; done; systemctl stop copse")
+    host.variables.write_text("COPSE_NAME=m1\nCOPSE_ADDRESS=" + host.address)  # without the end of the line
+    host.start()
+    backup, before = host.back_up(), host.variables.read_text()
+    assert re.search(r"^taken at \d{4}-\d\d-\d\d \d\d:\d\d UTC, with 1 key\nsound\n$", site.lan.must("copse verify %s" % backup), re.M)
+    host.until("set /k second")
+    for has_data in True, False:
+        host.disable()
+        if not has_data:
+            shutil.rmtree(host.data)
+        said = host.must("copse service restore %s" % backup)
+        assert "which has 1 key.\nAuthentication is off" in said, said
+        assert ("Added to /etc/default/copse: COPSE_INITIAL_CLUSTER_STATE=existing\n" in said) == has_data, said
+        assert host.client("get --quorum /k").stdout == "first\n"
+    assert host.variables.read_text() == before + "\nCOPSE_INITIAL_CLUSTER_STATE=existing\n"
+    host.disable()
+    host.must("copse service set-aside; systemctl start copse; while [ -e /var/lib/units/copse.pid ]; do sleep 0.05; done")
+    assert "has no data" in host.log() and "m1 has failed" in host.must("copse service show")
+    host.must("copse service restore /var/lib/copse/old-*")
+    assert host.client("get --quorum /k").stdout == "first\n"
+
+
+def test_a_separate_log_and_a_directory_as_backup(site):
+    host = site.host()
+    host.drop_in("ExecStart=", "ExecStart=%s/bin/copse --wal-dir /var/lib/%%N-wal" % site.lan.top,
+                 "ExecStartPre=/bin/sh -c 'echo ran >>/run/hook'")
+    host.start()
+    host.until("set /k first")
+    host.must("copse backup --data-dir /var/lib/copse --backup-dir /var/lib/copy")
+    host.until("set /k second")
+    assert "wal-dir: /var/lib/copse-wal  # from --wal-dir\n" in host.must("copse service show")
+    host.disable()
+    assert host.must("cat /run/hook") == "ran\n"
+    said = host.must("cd /var/lib; copse service restore copy --initial-cluster " + listed([host]))
+    assert "The old write-ahead log is in /var/lib/copse-wal/old-" in said
+    assert host.client("get --quorum /k").stdout == "first\n"
+    assert host.must("readlink /var/lib/copse/member/wal") == "/var/lib/copse-wal\n"
+    assert old_data(host) == ["second"]
+
+
+def test_a_start_that_fails_leaves_the_unit_disabled(site):
+    host = site.server()
+    backup = host.back_up()
+    host.disable()
+    host.drop_in("Environment=COPSE_LISTEN_METRICS_URLS=http://10.0.0.250:9000")
+    done = host.sh("copse service restore %s" % backup)
+    assert done.returncode == 1 and "10.0.0.250" in done.stderr and "type this command again" in done.stderr, done
+    assert "and is disabled" in host.must("copse service show")
+    host.drop_in()
+    host.must("copse service restore %s" % backup)
+    assert host.client("get --quorum /k").stdout == "first\n"
+
+
+def test_a_line_without_effect_is_not_added(site):
+    host = site.server()
+    backup = host.back_up()
+    host.drop_in("ExecStart=", "ExecStart=%s/bin/copse serve --initial-cluster-state new" % site.lan.top)
+    host.disable()
+    before, done = host.variables.read_text(), host.sh("copse service restore %s" % backup)
+    assert done.returncode == 0 and "Warning: COPSE_INITIAL_CLUSTER_STATE=existing would have no effect" in done.stderr, done
+    assert host.variables.read_text() == before
+
+
+def test_the_socket_comes_back_unless_the_server_has_run_without_it(site):
+    host = site.server()
+    backup = host.back_up()
+    host.must("systemctl enable --now copse.socket")
+    for _ in range(2):
+        assert "systemctl enable --now copse.socket copse\n" in host.disable()
+        assert host.must("cat /etc/enabled") == ""
+    host.must("copse service restore %s" % backup)
+    assert host.must("cat /etc/enabled; ls /run/copse.socket") == "copse.socket\ncopse\n/run/copse.socket\n"
+    host.disable()
+    host.start()
+    host.until("get /k")
+    host.must("systemctl disable --now copse; copse service restore %s" % backup)
+    assert host.must("cat /etc/enabled") == "copse\n"
+
+
+def test_show_names_sources_and_hides_secrets(site):
+    host = site.host()
+    host.must("copse init /var/lib/prod m1=%s && cp /var/lib/prod/m1/* /etc/copse/" % host.address)
+    shown = host.must("copse service show")
+    assert "name: m1  # from COPSE_NAME\n" in shown and "key-file: key.pem  # from /etc/copse/copse.yaml\n" in shown, shown
+    assert "(hidden)" in shown and "$2" not in shown and "peer URL: https://%s:2380\n" % addresses([host]) in shown, shown
+    assert shown.endswith("m1 has no data\n") and not list(host.data.iterdir())
+
+
+if __name__ == "__main__":
+    sys.exit(run_on_hosts())

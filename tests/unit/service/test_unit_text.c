@@ -1,0 +1,70 @@
+#include "service/unit_text.h"
+#include "test.h"
+
+static void copy_is(const char *unit, const char *variables, const char *want)
+{
+    struct buf out = {0};
+
+    unit_text_copy(&out, span_of(unit), variables);
+    ck_assert_str_eq(buf_cstr(&out), want);
+    buf_fini(&out);
+}
+
+static void program_is(const char *words, const char *want)
+{
+    struct buf shown = {0}, got = {0};
+
+    buf_printf(&shown, "ExecStart={ path=%.*s ; argv[]=%s ; ignore_errors=no ; pid=0 }\n",
+               (int)strcspn(words, " "), words, words);
+    buf_span(&got, unit_text_program(buf_as_span(&shown)));
+    ck_assert_str_eq(buf_cstr(&got), want);
+    buf_fini(&shown);
+    buf_fini(&got);
+}
+
+TEST(a_copy_has_only_the_service_sections)
+{
+    copy_is("# /a\n[Unit]\nConflicts=etcd.service\n[Service]\nUser=a\n[Install]\nWantedBy=b\n"
+            "# /b\n[Service]\nUser=b\nSockets=copse.socket\n",
+            NULL, "User=a\nUser=b\n");
+}
+
+TEST(a_drop_in_may_be_saved_in_any_way)
+{
+    copy_is("\xef\xbb\xbf[Service]\r\n\r\n  User = a \r\n; note\r\nEnvironment=A=1\\\r\n"
+            "# between\r\n[B]=2\r\nGroup=b\\\\\nUMask=7\\",
+            NULL, "User=a\nEnvironment=A=1 [B]=2\nGroup=b\\\\\nUMask=7\n");
+}
+
+TEST(hooks_are_left_out)
+{
+    copy_is("[Service]\nExecCondition=/a\nExecStartPre=/b \\\n c\nExecStart=/d\nExecStartPost=/e\n"
+            "ExecReload=/f\nExecStop=/g\nExecStopPost=/h\nExecStartPre=\n",
+            NULL, "ExecStart=/d\nExecStartPre=\n");
+}
+
+TEST(specifiers_name_the_original_unit)
+{
+    copy_is("[Service]\nEnvironment=A=%n %N %p %%n %H 5%\n", NULL,
+            "Environment=A=copse.service copse copse %%n %H 5%\n");
+}
+
+TEST(a_trial_replaces_only_the_file_of_variables)
+{
+    copy_is("[Service]\nEnvironmentFile=-/etc/default/copse\nEnvironmentFile=/etc/default/copse2\n",
+            "/run/trial", "EnvironmentFile=/run/trial\nEnvironmentFile=/etc/default/copse2\n");
+}
+
+#define PACKAGED "/bin/sh -c test ! -e /etc/copse/service.env || cd /etc/copse;"
+
+TEST(the_program_is_the_one_that_becomes_the_server)
+{
+    program_is("/usr/bin/copse serve --name a", "/usr/bin/copse");
+    program_is(PACKAGED " exec /usr/bin/copse serve", "/usr/bin/copse");
+    program_is(PACKAGED " a=b;     exec /usr/bin/copse serve --name a", "/usr/bin/copse");
+    program_is(PACKAGED " exec env -i /usr/bin/copse serve", "env");
+    program_is(PACKAGED " /opt/wrapper /usr/bin/copse serve", "");
+    program_is("/bin/sh -c /opt/old; exec /usr/bin/copse serve", "/bin/sh");
+    ck_assert_uint_eq(unit_text_program(SPAN("ExecStart=\n")).len, 0);
+    ck_assert_uint_eq(unit_text_program(SPAN("")).len, 0);
+}
