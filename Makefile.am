@@ -5,7 +5,7 @@ AM_CPPFLAGS = -I$(top_srcdir)/src -I$(top_srcdir)/tests/lib -include config.h $(
 	$(MHD_CFLAGS) $(RAFT_CFLAGS) $(JANSSON_CFLAGS) $(CURL_CFLAGS) $(GNUTLS_CFLAGS) $(CRYPT_CFLAGS) $(YAML_CFLAGS) \
 	$(CHECK_CFLAGS)
 AM_CFLAGS = -std=gnu11 -pthread $(WARN_CFLAGS) $(HARD_CFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
-AM_LDFLAGS = -pthread $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
+AM_LDFLAGS = -pthread $(WARN_LDFLAGS) $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 
 # A copy of a build directory would build and test the sources of the original.
 $(if $(subst $(realpath .),,$(or $(realpath $(abs_top_builddir)),gone)), \

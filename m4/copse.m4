@@ -97,7 +97,8 @@ AC_DEFUN([COPSE_WARNINGS], [
   COPSE_ADD_FLAGS([WARN_CFLAGS], [-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wformat=2 -Wimplicit-fallthrough -Wundef -Wpointer-arith])
   AC_ARG_ENABLE([werror], [AS_HELP_STRING([--enable-werror], [treat warnings as errors])],
     [], [enable_werror=no])
-  AS_IF([test "x$enable_werror" = xyes], [WARN_CFLAGS="$WARN_CFLAGS -Werror"])
+  AS_IF([test "x$enable_werror" = xyes], [WARN_CFLAGS="$WARN_CFLAGS -Werror" WARN_LDFLAGS=-Wl,--fatal-warnings])
+  AC_SUBST([WARN_LDFLAGS])
 ])
 
 AC_DEFUN([COPSE_HARDENING], [
