@@ -7,6 +7,9 @@ AM_CPPFLAGS = -I$(top_srcdir)/src -I$(top_srcdir)/tests/lib -include config.h $(
 AM_CFLAGS = -std=gnu11 -pthread $(WARN_CFLAGS) $(HARD_CFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 AM_LDFLAGS = -pthread $(WARN_LDFLAGS) $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS)
 
+# Make would try its built-in rules on each header of the system, which takes most of its time when little is to do.
+$(eval MAKEFLAGS += --no-builtin-rules)
+
 # A copy of a build directory would build and test the sources of the original.
 $(if $(subst $(realpath .),,$(or $(realpath $(abs_top_builddir)),gone)), \
 	$(error this directory was configured as $(abs_top_builddir). Run ./bootstrap build, or configure an empty directory))
