@@ -131,8 +131,9 @@ one_helpers = $(if $(one_program),,$(filter $(dir $(TEST))%,$(filter-out $(c_tes
 one: src/copse$(EXEEXT) $(one_helpers)
 	@test -n '$(TEST)' || { echo "usage: make one TEST=tests/system/api/txn.py [CASES='NAME...']" >&2; exit 2; }
 	@test -z '$(one_program)' || $(MAKE) $(AM_MAKEFLAGS) '$(one_program)'
-	@$(AM_TESTS_ENVIRONMENT) TESTS_SUITE=all; PATH="$$PATH:/usr/sbin:$(test_servers)/bin:$(test_servers)/sbin"; \
+	@$(AM_TESTS_ENVIRONMENT) TESTS_SUITE=all; PATH="$(test_python):$$PATH:/usr/sbin:$(test_servers)/bin:$(test_servers)/sbin"; \
 	  $(if $(one_program),./$(one_program) $(notdir $(one_file)),'$(abs_top_srcdir)/$(TEST)') $(CASES)
+test_python = $(abs_top_srcdir)/build/python
 test_servers = $(abs_top_srcdir)/build/servers/usr
 
 dist-hook:
