@@ -69,11 +69,13 @@ def run(script, *words):
 
 
 def released_program(version):
-    """Its path. Built once for each build directory. Raises Skipped where git does not have the commit."""
+    """Its path. Built once, in the plain build for the sanitizers' builds too. Raises Skipped where git does not have the commit."""
     commit = RELEASES[version]
     if os.environ.get("TESTS_SUITE") == "quick":
         raise Skipped("the quick tests build no old commit")
     top, build = (os.path.abspath(os.environ[name]) for name in ("TOP_SRCDIR", "TOP_BUILDDIR"))
+    if os.environ.get("COPSE_SANITIZE", "no") != "no" and os.path.exists(os.path.join(build, "..", "config.h")):
+        build = os.path.dirname(build)
     here = os.path.join(build, "tests", "released", commit)
     program = os.path.join(here, "src", "copse")
     if not shutil.which("git") or subprocess.run(["git", "-C", top, "cat-file", "-e", commit + "^{commit}"],
