@@ -109,9 +109,14 @@ TESTS = $(filter $(call tests_with,long),$(selected)) $(filter-out $(call tests_
 
 check-TESTS recheck: $(if $(filter thread,$(sanitizer)),$(filter $(c_tests),$(threaded)),$(programs))
 # Automake has this rule only for names that end with .test.
+run_test = p='tests/$*'; $(am__check_pre) $(LOG_DRIVER) --test-name "$$f" --log-file $@ --trs-file $(@:.log=.trs) \
+	$(am__common_driver_flags) $(AM_LOG_DRIVER_FLAGS) -- "$$tst" $(AM_TESTS_FD_REDIRECT)
 tests/%.log: tests/%
-	@p='tests/$*'; $(am__check_pre) $(LOG_DRIVER) --test-name "$$f" --log-file $@ --trs-file $(@:.log=.trs) \
-	  $(am__common_driver_flags) $(AM_LOG_DRIVER_FLAGS) -- "$$tst" $(AM_TESTS_FD_REDIRECT)
+	@$(run_test)
+# The programs are built by now. If their logs depended on them, make would look at them again, and meanwhile start every
+# script. The long C tests would then come last.
+$(c_tests:=.log): tests/%.log:
+	@$(run_test)
 
 CLEANFILES += $(programs) tests/libtests.a
 dist_check_SCRIPTS = $(filter-out $(c_tests),$(call tests_with,quick slow address thread none))
