@@ -51,6 +51,7 @@ subjectAltName = IP:127.0.0.1
 basicConstraints = CA:false
 """
 KEYS = {"rsa": ["RSA"], "ed": ["ED25519"]}  # by name; the others are ECDSA
+MADE = {}  # see Files.reuse
 
 
 class Files(contextlib.AbstractContextManager):
@@ -69,19 +70,30 @@ class Files(contextlib.AbstractContextManager):
         done = subprocess.run(["openssl", *words], cwd=self.top, capture_output=True, check=False)
         assert done.returncode == 0, done
 
-    def key(self, name):
-        path = self.top / (name.partition(".")[0] + ".key")
-        if not path.exists():
-            self.openssl("genpkey", "-out", path, "-algorithm", *KEYS.get(path.stem, ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"]))
+    def reuse(self, name, make, variant=None):
+        """Writes the file `name`, and returns its whole path. `make()` writes it only for the first case that asks for that variant,
+        because the calls of openssl would take half of the time of this script."""
+        path = self.top / name
+        if (name, variant) not in MADE:
+            make()
+            MADE.setdefault((name, variant), path.read_bytes())  # another case may have been faster
+        path.touch(0o600)
+        if path.read_bytes() != MADE[name, variant]:  # a server would notice a needless write
+            path.write_bytes(MADE[name, variant])
         return str(path)
+
+    def key(self, name):
+        stem = name.partition(".")[0]
+        algorithm = KEYS.get(stem, ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"])
+        return self.reuse(stem + ".key", lambda: self.openssl("genpkey", "-out", stem + ".key", "-algorithm", *algorithm))
 
     def issue(self, name, days_left, by=None, kind="authority", days_old=365):
         """The root CAs have the same common name, as they do after `copse init`, unless their name begins with "top"."""
         start, end = (time.strftime("%y%m%d%H%M%SZ", time.gmtime(time.time() + days * 86400)) for days in (-days_old, days_left))
         subject = name.partition(".")[0] if by or name.startswith("top") else "root"
-        request = "%s-%s.csr" % (self.key(name), subject)
-        if not os.path.exists(request):
-            self.openssl("req", "-new", "-key", self.key(name), "-subj", "/CN=" + subject, "-out", request)
+        key = self.key(name)
+        request = "%s-%s.csr" % (os.path.basename(key), subject)
+        self.reuse(request, lambda: self.openssl("req", "-new", "-key", key, "-subj", "/CN=" + subject, "-out", request))
         self.openssl("ca", "-config", "conf", "-batch", "-notext", "-in", request, "-out", name, "-extensions", kind,
                      "-startdate", start, "-enddate", end, "-keyfile", self.key(by or name), *(["-cert", by] if by else ["-selfsign"]))
         return name
@@ -197,6 +209,12 @@ CA_FILES = [
 ]
 
 
+def issue_as_of(f, name, day):
+    """Writes a certificate of the table as it will be on that day."""
+    by, end, kind = CERTIFICATES[name]
+    f.reuse(name, lambda: f.issue(name, end - day, by, kind), day)
+
+
 def follow_through_time(f, names, observe):
     """`observe()` returns for each use whether a handshake works, whether the server says that it fails, and whether the alert is on.
     It is called two days before and after each expiry. The alert must be on just if the handshake fails on the later of the two."""
@@ -204,9 +222,8 @@ def follow_through_time(f, names, observe):
 
     def on(day):
         for name in names:
-            by, end, kind = CERTIFICATES[name]
-            if end != LONG:
-                f.issue(name, end - day, by, kind)
+            if CERTIFICATES[name][1] != LONG:
+                issue_as_of(f, name, day)
         return observe()
 
     for end in ends or [None]:
@@ -220,8 +237,8 @@ def follow_through_time(f, names, observe):
 @contextlib.contextmanager
 def table_files():
     with Files() as f:
-        for name, (by, end, kind) in CERTIFICATES.items():
-            f.issue(name, end, by, kind)
+        for name in CERTIFICATES:
+            issue_as_of(f, name, 0)
         yield f
 
 
