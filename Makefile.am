@@ -116,9 +116,10 @@ DISTCLEANFILES += $(test_folders:=.dirstamp)
 
 LOG_DRIVER = $(SHELL) $(top_srcdir)/tests/driver
 TEST_LOG_DRIVER = $(LOG_DRIVER)
-# A test that hangs ends within five minutes in the quick suite, and within twenty in the others. 0 is no limit.
-test_limit_s = $(or $(TEST_LIMIT_S),$(if $(filter quick,$(SUITE)),285,1185))
-AM_LOG_DRIVER_FLAGS = --suite '@enable_sanitize@' --limit '$(test_limit_s)' --logs '$(TEST_LOGS)'
+# A test ends within twenty minutes, and a quick one that hangs within five. 0 is no limit.
+test_limit_s = $(or $(TEST_LIMIT_S),1185)
+test_silence_s = $(if $(TEST_LIMIT_S),0,$(if $(filter quick,$(SUITE)),285,0))
+AM_LOG_DRIVER_FLAGS = --suite '@enable_sanitize@' --limit '$(test_limit_s)' --silence '$(test_silence_s)' --logs '$(TEST_LOGS)'
 AM_TEST_LOG_DRIVER_FLAGS = $(AM_LOG_DRIVER_FLAGS)
 
 # --- comforts -----------------------------------------------------------------------------------
