@@ -1,0 +1,175 @@
+"""`copse service` where only a real systemd shows the truth: users, sandboxes, sockets, reboots, and kills at any moment. It also
+tries five members with host names, and IPv6. tools/try-systemd runs this on the machine `admin`."""
+import itertools
+import re
+
+from system.week.systemd_machines import INSTALL, attempt, eventually, on, reboot, run_steps, sh, ssh, write
+
+FIVE = "m1", "m2", "m3", "m4", "m5"
+DROP_IN = "/etc/systemd/system/copse.service.d/test.conf"
+AS_ROOT = ". prod/admin/env && "
+
+
+def refuses(host, words, reason):
+    said = sh(ssh(host, "copse service " + words), status=1)
+    assert reason in said, said
+
+
+def drop_in(host, *lines):
+    on(host, "mkdir -p /etc/systemd/system/copse.service.d")
+    write(host, DROP_IN, "\n".join(["[Service]", *lines, ""]))
+    on(host, "systemctl daemon-reload")
+
+
+def clean(*hosts):
+    for host in hosts:
+        on(host, "systemctl disable --now copse.socket copse; rm -rf %s /var/lib/copse/* /etc/default/copse /srv/wal; "
+           "find /etc/copse -type f -delete; systemctl daemon-reload" % DROP_IN)
+
+
+def is_whole(size, value, login=AS_ROOT):
+    eventually(login + "copse status | grep '^%d of %d' && copse get --quorum /k | grep -x %s" % (size, size, value))
+
+
+def hosts_are_installed():
+    for host in "admin", *FIVE:
+        on(host, INSTALL)
+
+
+def five_members_with_host_names():
+    sh("copse init prod " + " ".join("%s=%s" % (host, host) for host in FIVE))
+    for host in FIVE:
+        sh("scp -rp prod/%s/* %s:/etc/copse/" % (host, host))
+        on(host, "systemctl enable --now copse")
+    eventually(AS_ROOT + "copse set /k first && copse status | grep '^5 of 5' && copse backup backup.jsonl && copse set /k second")
+    for host in FIVE:
+        sh("scp backup.jsonl %s:" % host)
+        on(host, "copse service disable")
+    for number, host in enumerate(FIVE, 1):
+        said = on(host, "copse service restore backup.jsonl")
+        assert ("%d of 5 members are restored" % number in said) == (number >= 3), said
+    is_whole(5, "first")
+    for host in FIVE:
+        on(host, "copse service disable")
+    assert on("m1", "copse service continue-alone --without m2,m3").count("Removed the member") == 4
+    for host in FIVE[1:]:
+        eventually(AS_ROOT + "copse member add %s https://%s:2380" % (host, host))
+        on(host, "copse service join " + ",".join(FIVE))
+    reboot(*FIVE)
+    is_whole(5, "first")
+    clean(*FIVE)
+
+
+def two_members_with_ipv6():
+    login = "export COPSE_ENDPOINTS='http://[fd00::1]:2379,http://[fd00::2]:2379' && "
+    for host, number in ("admin", 100), ("m1", 1), ("m2", 2):
+        on(host, "ip address add fd00::%d/64 dev eth0 nodad" % number)
+    for number in 1, 2:
+        write("m%d" % number, "/etc/default/copse", "COPSE_NAME=m%d\nCOPSE_ADDRESS=[fd00::%d]\n" % (number, number))
+    on("m1", "systemctl enable --now copse")
+    sh(login + "copse set /k first && copse member add m2 'http://[fd00::2]:2380'")
+    on("m2", "copse service join '[fd00::1]'")
+    sh(login + "copse backup backup.jsonl && copse set /k second")
+    for host in "m1", "m2":
+        on(host, "copse service disable")
+    refuses("m2", "continue-alone --without '[fd00:0::2]'", "this host is m2")
+    on("m2", "copse service continue-alone --without '[fd00::1]'")
+    is_whole(1, "second", login)
+    on("m2", "copse service disable")
+    for host in "m1", "m2":
+        sh("scp backup.jsonl %s:" % host)
+        on(host, "copse service restore backup.jsonl --initial-cluster 'm1=http://[fd00::1]:2380,m2=http://[fd00::2]:2380'")
+    is_whole(2, "first", login)
+    clean("m1", "m2")
+
+
+def killed_until_done(host, words, is_done):
+    """Kills the command later and later, and sometimes reboots. Each run starts from what the one before has left."""
+    for number in itertools.count(1):
+        done = attempt(ssh(host, "timeout -s KILL %.2f copse service %s" % (0.08 * number, words)))
+        if done.returncode == 0 or is_done in done.stdout:
+            print("     %s: done after %d kills" % (words.split()[0], number - 1))
+            return
+        assert "copse: service" not in re.sub(".*(%|starting the server once|waiting for the server).*", "", done.stdout), done.stdout
+        if number % 6 == 0:
+            reboot(host)
+
+
+def commands_are_killed():
+    login = "export COPSE_ENDPOINTS=http://10.0.0.1:2379 && "
+    for number in 1, 2:
+        write("m%d" % number, "/etc/default/copse", "COPSE_NAME=m%d\nCOPSE_ADDRESS=10.0.0.%d\nCOPSE_WAL_DIR=/srv/wal\n" % (number, number))
+        on("m%d" % number, "install -d -o copse /srv/wal")
+        drop_in("m%d" % number, "ReadWritePaths=/srv/wal")
+    on("m1", "systemctl enable --now copse; copse set /k first; copse backup backup.jsonl; copse set /k second; copse service disable")
+    on("m2", "systemctl start copse; copse set /k other; copse service disable")
+    killed_until_done("m1", "restore backup.jsonl", "it is done")
+    is_whole(1, "first", login)
+    on("m1", "for old in /var/lib/copse/old-2*; do copse dump $old; done | grep second")
+    sh(login + "copse member add m2 http://10.0.0.2:2380")
+    killed_until_done("m2", "join 10.0.0.1", "it is done")
+    is_whole(2, "first", login)
+    on("m2", "copse dump /var/lib/copse/old-2* | grep other; copse service disable")
+    on("m1", "copse service disable")
+    killed_until_done("m1", "continue-alone --without 10.0.0.2", "it is done")
+    reboot("m1")
+    is_whole(1, "first", login)
+    clean("m1", "m2")
+
+
+def the_socket_comes_back():
+    on("m1", "systemctl enable --now copse.socket && copse set /k first && copse backup backup.jsonl")
+    assert "enable --now copse.socket copse" in on("m1", "copse service disable")
+    reboot("m1")
+    on("m1", "! copse get /k && copse service restore backup.jsonl && systemctl is-enabled copse.socket && copse get /k")
+    on("m1", "copse service disable && systemctl enable --now copse && systemctl disable --now copse")
+    on("m1", "copse service restore backup.jsonl && ! systemctl is-enabled copse.socket && copse get /k && copse service disable")
+
+
+def planted_links_get_nothing_of_root():
+    on("m1", "install -d -m 700 /root/precious && echo kept >/root/precious/file")
+    plant = "setpriv --reuid copse --regid copse --clear-groups ln -s /root/precious /var/lib/copse/"
+    on("m1", plant + "old-unfinished-restore && copse service restore backup.jsonl && copse service disable")
+    on("m1", "copse service set-aside && %sold-20200101-000000.part && ! copse service restore backup.jsonl" % plant)
+    on("m1", "rm /var/lib/copse/old-20200101-000000.part && " + plant + "member")
+    refuses("m1", "restore backup.jsonl", "is a link")
+    on("m1", "rm /var/lib/copse/member && copse service restore backup.jsonl && copse service disable")
+    assert on("m1", "find /var/lib/copse ! -user copse; find /root/precious -user root") == "/root/precious\n/root/precious/file\n"
+
+
+def a_failed_start_is_reported():
+    drop_in("m1", "Environment=COPSE_LISTEN_METRICS_URLS=http://10.0.0.99:9000")
+    refuses("m1", "restore backup.jsonl", "10.0.0.99")
+    on("m1", "! systemctl is-enabled copse && ! systemctl is-active copse")
+    drop_in("m1", "Environment=COPSE_DATA_DIR=/srv/data")
+    on("m1", "install -d -o copse /srv/data")
+    refuses("m1", "restore backup.jsonl", "ReadWritePaths")
+    drop_in("m1", "BindPaths=/srv/data:/var/lib/copse/inner", "Environment=COPSE_DATA_DIR=/var/lib/copse/inner")
+    refuses("m1", "restore backup.jsonl", "does not see the same directory")
+
+
+def damaged_data_in_a_restart_loop_is_replaced():
+    drop_in("m1")
+    on("m1", "printf damage | dd of=$(ls /var/lib/copse/member/wal/*.wal | head -n 1) bs=1 seek=20 conv=notrunc; "
+       "systemctl enable copse; ! systemctl start copse")
+    assert "has damaged data" in on("m1", "copse service show")
+    on("m1", "copse service restore backup.jsonl && copse get /k")
+    clean("m1")
+
+
+def another_program_or_a_hook_never_runs():
+    on("m3", "mkdir /opt/old && tar -x -f /mnt/copse-1.8.0.tar.gz -C /opt/old --strip-components=1")
+    write("m3", "/opt/wrapper", "#!/bin/sh\nexec env -i /usr/local/bin/copse serve --data-dir /var/lib/copse\n")
+    on("m3", "chmod +x /opt/wrapper")
+    for program in "/opt/old/bin/copse", "/opt/wrapper":
+        drop_in("m3", "ExecStart=", "ExecStart=%s serve" % program)
+        refuses("m3", "show", "runs %s, which is not this program" % program)
+    drop_in("m3", "ExecStartPre=+/bin/touch /root/hook", "ExecStopPost=+/bin/touch /root/hook", "ExecStart=",
+            "ExecStart=/usr/local/bin/copse --name %N-at-%H")
+    assert "name: copse-at-m3  # from --name" in on("m3", "copse service show")
+    on("m3", "test ! -e /root/hook && test ! -e /var/lib/copse/member")
+
+
+run_steps([hosts_are_installed, five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
+           planted_links_get_nothing_of_root, a_failed_start_is_reported, damaged_data_in_a_restart_loop_is_replaced,
+           another_program_or_a_hook_never_runs], FIVE)
