@@ -71,6 +71,12 @@ static bool may_read_again(struct session *s, int rc)
     return rc != 0 && s->client.last_status == 0 && key_read_renew_time(s);
 }
 
+/* Whether get --wait has found no server. One that starts just now can confirm the next read. */
+static bool waits_for_server(const struct opts *o, const struct fail *f)
+{
+    return opts_int(o, "wait") > 0 && (f->cause == FAIL_UNREACHABLE || f->cause == FAIL_RESET);
+}
+
 /* An old value with a warning is more useful during an outage than none. A timeout does not prove
  * that the majority is lost, so the quorum read is then tried once more. With --default, one
  * member's copy will not do, because it may lack a key that exists. */
@@ -81,7 +87,7 @@ static int read_latest(struct session *s, const struct opts *o, const char *key,
 
     if (fail_is_unanswered(f) && may_read_again(s, rc))
         rc = send_read(s, o, key, SPAN(""), READ_LATEST, reply, f);
-    if (opts_get(o, "default")->set || !may_read_again(s, rc))
+    if (opts_get(o, "default")->set || waits_for_server(o, f) || !may_read_again(s, rc))
         return rc;
 
     const char *why = fail_is_unanswered(f) ? "the members were too slow to confirm this"

@@ -5,6 +5,8 @@ import json
 import os
 import re
 import shutil
+import socket
+import struct
 import sys
 
 from lib.cluster import Cluster
@@ -122,6 +124,22 @@ def test_a_slow_response_is_not_blamed_on_the_majority():
         client = c.all[0]
         wait_for(lambda: warning_after(1) == "", "a second read is not enough")
         wait_for(lambda: "too slow to confirm" in warning_after(2), "no warning")
+
+
+def test_waiting_for_a_server_that_starts_is_no_reason_to_warn():
+    def answer(request):
+        if "quorum=true" in request.path and starting:
+            starting.pop()
+            request.connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            os.close(request.connection.detach())  # a reset, as from a port on which nobody listens yet
+            request.close_connection = True
+        else:
+            request.reply(200, json.dumps({"action": "get", "node": {"key": "/k", "value": "v"}}))
+
+    starting = [True] * 4
+    with Cluster(1) as c, Mock(answer) as server:
+        done = c.all[0].ctl("--endpoints", server.url, "get", "--wait", "3m", "/k", status=None)
+        assert done.stdout == "v\n" and "out of date" not in done.stderr and not starting, done
 
 
 if __name__ == "__main__":
