@@ -186,7 +186,7 @@ static int run_command(struct session *s, const struct ctl_command *group,
         status = show_help(s, group, c);
     } else if (!command_line_check(s, c, &o)) {
         status = refused;
-    } else if (c->is_no_transaction && fence_is_set()) {
+    } else if (c->is_no_transaction && fence_is_set() && !opts_flag(&o, "dry-run")) {
         fprintf(stderr,
                 "Error:  %s cannot depend on COPSE_FENCE: it is not a transaction. Unset "
                 "COPSE_FENCE to do it whether the lock is held or not.\n",

@@ -44,7 +44,8 @@ static bool may_delete(const struct tree_input *in, struct buf *why)
     return false;
 }
 
-static enum exit_status read_input(struct tree_input *in, const struct opts *o)
+static enum exit_status read_input(const struct session *s, struct tree_input *in,
+                                   const struct opts *o)
 {
     const char *name = o->args_count > 0 ? o->args[0] : "-";
     bool is_file = strcmp(name, "-") != 0;
@@ -61,6 +62,8 @@ static enum exit_status read_input(struct tree_input *in, const struct opts *o)
         buf_printf(&why, "open %s: %s", name, strerror(errno));
         return refuse(&why);
     }
+    if (!is_file)
+        session_prompt_for_input(s, "the keys");
 
     int rc = tree_input_read(in, fd, clock_wall_ns(&clock_system), &why);
 
@@ -207,7 +210,7 @@ enum exit_status import_run(struct session *s, const struct opts *o)
     enum exit_status status = is_dry_run ? session_check_output(s) : EXIT_FINE;
 
     if (status == EXIT_FINE)
-        status = read_input(&in, o);
+        status = read_input(s, &in, o);
     import_plan_begin(&plan, &in, opts_flag(o, "delete"));
     if (status == EXIT_FINE)
         status = fetch_tree_open(s);

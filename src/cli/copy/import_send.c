@@ -10,6 +10,7 @@
 #include "client/common/key_request.h"
 #include "client/common/refusal.h"
 #include "client/common/reply.h"
+#include "client/httpc/http_cause.h"
 #include "client/httpc/http_many.h"
 
 #include <inttypes.h>
@@ -207,8 +208,12 @@ static bool slow_down(struct sender *s, const struct http_reply *reply)
 
     uint64_t pause_ms = refusal_pause_ms(reply, false);
 
-    return s->rc == 0 && pause_ms > 0 && s->pauses++ < REFUSAL_PAUSES_MAX &&
-           http_pause(s->client->http, (int)pause_ms);
+    if (s->rc != 0 || pause_ms == 0 || s->pauses >= REFUSAL_PAUSES_MAX)
+        return false;
+    progress_line_clear(&s->progress);
+    client_tell_of_pause(s->client, &(struct fail){.cause = http_cause_of_response(reply)},
+                         s->pauses++);
+    return http_pause(s->client->http, (int)pause_ms);
 }
 
 static void end_step(struct sender *s, const struct plan_step *step)

@@ -44,6 +44,23 @@ def test_other_waits_are_told_only_if_they_last():
     assert "too many requests" in said, said
 
 
+def test_import_says_so_too():
+    def answer(request):
+        if request.command == "GET":
+            request.reply(404, json.dumps({"errorCode": 100, "message": "Key not found", "cause": "/k", "index": 3}))
+        elif refusals:
+            request.reply(503, json.dumps({"errorCode": 300, "message": "Raft Internal Error", "cause": refusals.pop()}), ("Retry-After", "0"))
+        else:
+            request.reply(200, DONE)
+
+    refusals = [NO_MEMORY] * 12  # the first ones only close some of its connections
+    with Mock(answer) as server, tempfile.NamedTemporaryFile("w") as keys:
+        keys.write('{"key":"/k","value":"v"}\n')
+        keys.flush()
+        done = forks.run([os.environ["COPSE"], *PATIENT, "--no-sync", "--endpoints", server.url, "import", keys.name], environment())
+    assert done.returncode == 0 and done.stderr.count("--max-memory") == 1, done
+
+
 def test_etcdctl_stays_silent():
     assert not set_after([NO_MEMORY], "etcdctl")
 

@@ -46,6 +46,8 @@ ASK pull --layer /d|ir/
 ASK pull --layer=/d|ir/
 ASK rollout /d|ir/
 ASK export /k /d|ir/
+ASK cp -r /d|ir/
+ASK mv --replace /k /d|ir/
 ASK user add ci --write /d|ir/
 ASK role grant ci --write --pa|th
 ASK set /k /d|
