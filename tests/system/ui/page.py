@@ -3,6 +3,7 @@
 """The page at /ui/ in Debian's headless Chromium; skipped where there is none. $COPSE is the program. Standard library only.
 
   page.py [NAME ...]        all tests, or those named
+  page.py --picture FILE    makes doc/keys.png
 """
 import json
 import random
@@ -410,5 +411,16 @@ def test_text_has_contrast():
                     assert least[0] >= 4.9, (at, dark, least)
 
 
+def make_picture():
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/services/web/web1", width=900, height=480) as page:
+            page.wait_text("expires in")
+            page.wait("!document.getElementById('live').hidden && !document.getAnimations().length")
+            page.picture(sys.argv[2])
+
+
 if __name__ == "__main__":
+    if sys.argv[1:2] == ["--picture"]:
+        sys.exit(main([make_picture], []))
     sys.exit(main())
