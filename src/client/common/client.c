@@ -338,8 +338,10 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
 
         bool uncertain = is_change(r) && fail_may_have_changed(f);
 
-        if (uncertain)
+        if (uncertain) {
+            f->doubt_at = f->text.len;
             buf_lit(&f->text, UNCERTAIN);
+        }
         if (uncertain && c->is_lasting && fail_is_unanswered(f))
             c->pinned = (at + 1) % count;
         if (uncertain || fail_remedy(f) != REMEDY_MEMBER || (r->bare_failure && i + 1 == turns)) {

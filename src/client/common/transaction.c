@@ -186,11 +186,10 @@ bool transaction_explain_too_old(const struct session *s, struct fail *f)
 enum exit_status transaction_fail(struct fail *f, enum exit_status status, const char *if_unknown)
 {
     struct buf *text = &f->text;
-    /* client_do advises against repeating a write, but these commands are safe to repeat. */
-    const char *doubt = strstr(buf_cstr(text), "; the change may have been made");
 
-    if (doubt != NULL && if_unknown != NULL)
-        text->len = (size_t)(doubt - text->ptr);
+    /* client_do advises against repeating a write, but these commands are safe to repeat. */
+    if (if_unknown != NULL && f->doubt_at > 0 && f->doubt_at < text->len)
+        text->len = f->doubt_at;
     while (text->len > 0 && text->ptr[text->len - 1] == '\n')
         text->len--;
     buf_clear(&f->detail); /* it repeats the text, and would hide the outcome */

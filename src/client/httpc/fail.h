@@ -74,6 +74,7 @@ struct fail {
     uint64_t index;          /* that the error names; the highest one for FAIL_NO_LEADER */
     struct buf text;         /* the error as one message; may hold line ends */
     size_t index_at;         /* where the index begins in the text; 0: it is not there */
+    size_t doubt_at;         /* the same for the advice against repeating a change */
     struct buf detail;       /* printed after the text when every endpoint failed; else empty */
     struct buf reason;       /* the `cause` of an error of the API; see reply_names_condition */
     struct buf lack;         /* names a missing right, after the text in a log line; or empty */
