@@ -17,6 +17,7 @@ import tempfile
 from lib.harness import wait_for
 from lib.member import environment
 from lib.own_network import own_network
+from lib.page import write_patient_copse
 
 SCP = r"""for target; do :; done
 for source; do
@@ -159,6 +160,13 @@ class Lan(contextlib.ExitStack):
         for name, text in scripts.items():
             self.write(name, "#!/bin/sh -e\n" + text).chmod(0o755)
         (self.top / "bin/copse").symlink_to(os.path.abspath(os.environ["COPSE"]))
+
+    def use_patient_copse(self):
+        """For typed commands, before the machines are added. The server's unit keeps the real program, as `copse service` demands."""
+        wrapper, unit = self.top / "bin/copse", self.top / "etc/systemd/system/copse.service"
+        unit.write_text(unit.read_text().replace(str(wrapper), os.path.abspath(os.environ["COPSE"])))
+        wrapper.unlink()
+        write_patient_copse(wrapper)
 
     def connect(self):
         if not shutil.which("unshare") or not own_network(self.top):

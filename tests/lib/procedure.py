@@ -75,8 +75,10 @@ def procedures_of(text):
 class Manual:
     """The procedures of all pages. `procedures` has the page and the steps of each, by its name."""
 
-    def __init__(self):
-        self.pages = {path.name: path.read_text(encoding="utf-8") for path in sorted(pathlib.Path(os.environ["TOP_SRCDIR"], "doc").glob("*.md"))}
+    def __init__(self, top=None):
+        """TOP is the tree of another version."""
+        paths = pathlib.Path(top or os.environ["TOP_SRCDIR"], "doc").glob("*.md")
+        self.pages = {path.name: path.read_text(encoding="utf-8") for path in sorted(paths)}
         self.procedures = {name: (page, steps) for page, text in self.pages.items() for name, steps in procedures_of(text).items()}
 
     def steps(self, name):

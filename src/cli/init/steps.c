@@ -90,27 +90,39 @@ static void copy_files(const struct steps *s, const struct planned_member *m)
     buf_char(s->out, '\n');
 }
 
-/* This variable wins over any list of members that the host still has from earlier. */
-static void set_join(const struct steps *s, const struct planned_member *m)
+/* Appends the member to a list as --join takes it. */
+static void add_peer(struct buf *peers, const struct planned_member *m)
+{
+    buf_add(peers, ",", peers->len > 0);
+    if (m->at.ports[PEER_PORT] == MEMBER_CLIENT_PORT + 1)
+        member_address_host(peers, &m->at);
+    else
+        planned_member_url(peers, m, PEER_PORT);
+}
+
+/* Runs a command that has a list of members between `before` and `after`. Frees `peers`. */
+static void on_host_with_peers(const struct steps *s, const struct planned_member *m,
+                               const char *before, struct buf *peers, const char *after)
+{
+    struct buf command = {0};
+
+    buf_span(&command, span_of(before));
+    shell_word(&command, buf_as_span(peers));
+    buf_span(&command, span_of(after));
+    on_host(s, m, buf_cstr(&command));
+    buf_fini(&command);
+    buf_fini(peers);
+}
+
+static void on_host_with_all(const struct steps *s, const struct planned_member *m,
+                             const char *before, const char *after)
 {
     const struct member_list *list = &s->change->after;
-    struct buf variable = {0}, command = {0};
+    struct buf peers = {0};
 
-    for (size_t i = 0; i < list->n && i < JOIN_MAX; i++) {
-        const struct planned_member *each = &list->members[i];
-
-        buf_span(&variable, span_of(variable.len == 0 ? "COPSE_JOIN=" : ","));
-        if (each->at.ports[PEER_PORT] == MEMBER_CLIENT_PORT + 1)
-            member_address_host(&variable, &each->at);
-        else
-            planned_member_url(&variable, each, PEER_PORT);
-    }
-    buf_lit(&command, "echo ");
-    shell_word(&command, buf_as_span(&variable));
-    buf_lit(&command, " >>" VARIABLES);
-    on_host(s, m, buf_cstr(&command));
-    buf_fini(&variable);
-    buf_fini(&command);
+    for (size_t i = 0; i < list->n && i < JOIN_MAX; i++)
+        add_peer(&peers, &list->members[i]);
+    on_host_with_peers(s, m, before, &peers, after);
 }
 
 static void start(const struct steps *s, const struct planned_member *m)
@@ -125,15 +137,13 @@ static void start(const struct steps *s, const struct planned_member *m)
 
 static void stop(const struct steps *s, const struct planned_member *m)
 {
-    on_host(s, m, "systemctl disable --now copse");
+    on_host(s, m, "copse service disable");
     by_hand(s, m, "stop its server, if that runs");
 }
 
 static void set_data_aside(const struct steps *s, const struct planned_member *m)
 {
-    stop(s, m);
-    on_host(s, m,
-            "[ ! -e " DATA "/member ] || mv " DATA "/member \"$(mktemp -d " DATA "/old-XXXX)\"");
+    on_host(s, m, "copse service set-aside");
     by_hand(s, m, "move its data directory away, if it has one");
 }
 
@@ -161,9 +171,10 @@ static void begin(const struct steps *s)
 
     buf_lit(s->out,
             "Only local files have changed. Run these commands one at a time, and repeat "
-            "each copse status\nuntil all members are up. If a host has a --wal-dir, follow "
-            "operate.md instead. If a host has a copse\nbefore 1.7.0, follow the manual of "
-            "that version.\n");
+            "each copse status\nuntil all members are up. If a host has a copse before 1.9.0, "
+            "\"Repair without systemd\" in repair.md\nhas the steps in place of copse service.\n"
+            "If init has made only the certificates of this cluster, follow secure-later.md "
+            "instead, because\nits copse.yaml would lock out your clients.\n");
     buf_lit(s->out, "\n  . ");
     settings_path(s->out, s->dir, "admin", "env\n");
     if (c->kind == CHANGE_REPLACE || (c->kind == CHANGE_MOVE && c->before.n >= 3))
@@ -173,31 +184,36 @@ static void begin(const struct steps *s)
                    c->subject->name, c->subject->name);
 }
 
-static void clear_joining_hosts(const struct steps *s)
+/* An old name or address in the variables of a host would override its new files. */
+static void give_settings(const struct steps *s, const struct planned_member *m)
 {
-    const struct planned_change *c = s->change;
-
-    for (const struct planned_member *m = &c->after.members[c->first_joining];
-         m < c->after.members + c->after.n; m++) {
-        buf_printf(s->out, "\nSet any old data of %s aside:\n\n", m->name);
-        set_data_aside(s, m);
+    if (!is_service(s, m))
+        return;
+    if (change_is_new_address(s->change, m)) {
+        buf_printf(s->out,
+                   "\nStop any server on the host of %s, and delete any old name and address:\n\n",
+                   m->name);
+        stop(s, m);
+        on_host(s, m,
+                "[ ! -e " VARIABLES " ] || sed -i.$(date +%s) -E '/^\\s*(COPSE|ETCD)_"
+                "(NAME|ADDRESS|FORCE|.*(PEER|CLIENT)_URLS)/d' " VARIABLES);
     }
+    copy_files(s, m);
+    on_host(s, m, "copse service show");
 }
 
 static void join(const struct steps *s, const struct planned_member *m)
 {
     buf_printf(s->out, "\nLet %s join. It needs none of the variables that member add prints:\n\n",
                m->name);
-    if (change_is_new_address(s->change, m))
-        on_host(s, m,
-                "[ ! -e " VARIABLES " ] || sed -i.$(date +%s) -E '/^\\s*(COPSE|ETCD)_"
-                "(NAME|ADDRESS|FORCE|.*(PEER|CLIENT)_URLS)/d' " VARIABLES);
+    by_hand(s, m, "stop any old server, and move its data directory away");
     buf_printf(s->out, "  copse member add %s", m->name);
     add_url(s, m, PEER_PORT);
     buf_char(s->out, '\n');
-    copy_files(s, m);
-    set_join(s, m);
-    start(s, m);
+    if (is_service(s, m))
+        on_host_with_all(s, m, "copse service join ", "");
+    else
+        start(s, m);
     buf_lit(s->out, "  copse status\n");
 }
 
@@ -231,18 +247,22 @@ static void prepare_addition(const struct steps *s)
             buf_lit(s->out, "  sed -i -E 's/(initial-cluster-state\\W+)new/\\1existing/' ");
             settings_path(s->out, s->dir, first->name, "copse.yaml\n");
         }
-        set_join(s, first);
+        on_host_with_all(s, first, "echo COPSE_JOIN=", " >>" VARIABLES);
         on_host(s, first, "systemctl restart copse");
         by_hand(s, first, "restart its server with the new copse.yaml");
+    } else {
+        buf_lit(s->out, "\nCheck the present members:\n\n");
     }
-    clear_joining_hosts(s);
     buf_lit(s->out, "  copse status\n");
 }
 
 static void prepare_replacement(const struct steps *s)
 {
-    clear_joining_hosts(s);
-    buf_printf(s->out, "  copse member remove %s\n", s->change->subject->name);
+    const struct planned_member *m = s->change->subject;
+
+    buf_printf(s->out, "\nStop the old %s, and remove it:\n\n", m->name);
+    stop(s, m);
+    buf_printf(s->out, "  copse member remove %s\n", m->name);
 }
 
 static void remove_member(const struct steps *s)
@@ -251,6 +271,7 @@ static void remove_member(const struct steps *s)
                "  copse member remove %s\n\nOnce that has succeeded, set its data aside, if its "
                "host still exists:\n\n",
                s->change->subject->name);
+    stop(s, s->change->subject);
     set_data_aside(s, s->change->subject);
     by_hand(s, s->change->subject, "delete the directory in which it ran, if that is now empty");
     buf_lit(s->out, "  copse status\n");
@@ -269,13 +290,14 @@ static void move_member(const struct steps *s)
         buf_printf(s->out, "\nOnly if %s and %s are different machines, move the data:\n\n",
                    old->at.host, m->at.host);
         if (is_service(s, old) && is_service(s, m)) {
+            stop(s, m);
             set_data_aside(s, m);
-            on_host(s, old, "touch " VARIABLES);
             buf_printf(s->out,
-                       "  ssh -n %s tar -c -C / etc/default/copse etc/copse var/lib/copse/member | "
-                       "ssh %s tar -x --backup=numbered -C /\n",
+                       "  ssh -n %s 'tar -cP /etc/copse " DATA "/member $(readlink " DATA
+                       "/member/wal) $(ls -d " VARIABLES " /etc/systemd/system/copse.service.d "
+                       "2>/dev/null)' | ssh %s tar -xP --backup=numbered\n",
                        old->at.host, m->at.host);
-            on_host(s, m, "find /etc/copse /etc/default -name \"*.~*~\"");
+            on_host(s, m, "systemctl daemon-reload && find /etc -name \"*.~*~\"");
             set_data_aside(s, old);
         } else {
             buf_printf(s->out, "  # %s: move its data directory, and leave no copy\n", m->name);
@@ -287,37 +309,52 @@ static void move_member(const struct steps *s)
     buf_lit(s->out, "  copse status\n");
 }
 
+/* A member that is left out must not run either. */
+static void add_others(struct buf *peers, const struct planned_change *c)
+{
+    size_t n = 1;
+
+    for (; n < c->after.n && n < JOIN_MAX; n++)
+        add_peer(peers, &c->after.members[n]);
+    for (const struct planned_member *m = c->before.members; m < c->before.members + c->before.n;
+         m++)
+        if (member_list_find(&c->after, span_of(m->name)) == NULL && n++ < JOIN_MAX)
+            add_peer(peers, m);
+}
+
 static void continue_alone(const struct steps *s)
 {
     const struct planned_member *m = &s->change->after.members[0];
+    struct buf others = {0};
 
+    if (change_is_new_address(s->change, m))
+        give_settings(s, m);
     buf_printf(
         s->out,
         "\nAll members must be stopped and disabled, as \"The majority is lost\" in "
         "repair.md says.\nThen let %s continue alone. The writes that it lacks are lost:\n\n",
         m->name);
-    if (change_is_new_address(s->change, m))
-        copy_files(s, m);
-    else if (is_service(s, m))
+    if (!change_is_new_address(s->change, m) && is_service(s, m))
         buf_printf(s->out,
                    "  # %s keeps its files. If they have an old address, follow \"Copy a "
                    "member's files\" in operate.md.\n",
                    m->name);
-    set_join(s, m);
-    by_hand(s, m, "start its server once with --force-new-cluster, and stop it when it serves");
-    on_host(s, m, "echo COPSE_FORCE_NEW_CLUSTER=true >>" VARIABLES);
-    start(s, m);
-    on_host(s, m, "sed -i /^COPSE_FORCE_NEW_CLUSTER=/d " VARIABLES);
-    on_host(s, m, "systemctl restart copse");
-    ask(s, m);
-    buf_lit(s->out, " status\n");
+    add_others(&others, s->change);
+    if (is_service(s, m) && others.len > 0) {
+        on_host_with_peers(s, m, "copse service continue-alone --without ", &others, "");
+    } else {
+        by_hand(s, m, "start its server once with --force-new-cluster, and stop it when it serves");
+        start(s, m);
+        ask(s, m);
+        buf_lit(s->out, " status\n");
+        buf_fini(&others);
+    }
     /* The list may have a new address from an earlier run, of which the cluster knows nothing. */
     update_peer_url(s, m, m);
     buf_printf(s->out,
-               "\nGo on only if status shows %s as the only member.\nIf you use Patroni, follow "
+               "\nGo on only if %s is now the only member.\nIf you use Patroni, follow "
                "\"Restart Patroni\" in repair.md now, because the Raft term may be lower.\n",
                m->name);
-    clear_joining_hosts(s);
 }
 
 static void change_members(const struct steps *s)
@@ -330,9 +367,14 @@ static void change_members(const struct steps *s)
     const struct planned_change *c = s->change;
 
     begin(s);
+    for (size_t i = c->first_joining; i < c->after.n; i++)
+        give_settings(s, &c->after.members[i]);
     procedures[c->kind](s);
     for (size_t i = c->first_joining; i < c->after.n; i++)
         join(s, &c->after.members[i]);
+    if (c->kind != CHANGE_ADD)
+        buf_lit(s->out, "\nIf the backup timer ran on a host that is gone, set it up again, as "
+                        "server.md describes.\n");
     update_endpoints(s);
 }
 

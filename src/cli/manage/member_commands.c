@@ -199,12 +199,12 @@ static void add_flag(struct buf *line, const char *flag, const char *value)
     shell_word(line, span_of(value));
 }
 
-/* Shows the command that starts the new member, which has this ID, NAME and peer URL. */
+/* Shows the commands that start the new member, which has this ID, NAME and peer URL. */
 static void show_short_form(const json_t *members, const char *id, const char *name,
                             const char *url)
 {
     struct peer_url own = peer_url_split(peer_url_trim(span_of(url)));
-    struct buf address = {0}, join = {0}, line = {0};
+    struct buf address = {0}, join = {0}, line = {0}, advice = {0};
     json_t *m;
     size_t i;
 
@@ -224,11 +224,21 @@ static void show_short_form(const json_t *members, const char *id, const char *n
     add_flag(&line, "name", name);
     add_flag(&line, "address", buf_cstr(&address));
     add_flag(&line, "join", buf_cstr(&join));
-    fprintf(stderr, "\nYou need none of these variables. On the new host, run this%s:\n  copse serve%s\n",
+    buf_lit(&advice, "\nYou need none of these variables. ");
+    if (peer_url_is_loopback(url)) {
+        buf_lit(&advice, "On the new host");
+    } else {
+        buf_lit(&advice, "Once the service on the new host has its name and address, run this there:\n"
+                         "  copse service join ");
+        shell_word(&advice, buf_as_span(&join));
+        buf_lit(&advice, "\nWithout systemd");
+    }
+    fprintf(stderr, "%s, run this%s:\n  copse serve%s\n", buf_cstr(&advice),
             span_eq(own.scheme, SPAN("https")) ? ", with the flags for its certificates" : "",
             buf_cstr(&line));
     buf_fini(&address);
     buf_fini(&join);
+    buf_fini(&advice);
     buf_fini(&line);
 }
 

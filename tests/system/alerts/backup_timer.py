@@ -52,7 +52,7 @@ def test_thursdays_backup_is_still_there_on_monday():
 
 def test_the_settings_of_the_manual_work_on_a_server_with_a_password():
     manual = Manual()
-    steps = manual.steps("set-password") + manual.steps("backup-timer")[:-1]  # the last step needs systemd
+    steps = manual.steps("set-password") + 2 * manual.steps("backup-timer")[:-1]  # it must work twice; the last step needs systemd
     with Member() as m:
         top = pathlib.Path(m.dir)
         write_patient_copse(top / "copse")

@@ -1,15 +1,29 @@
 #!/usr/bin/env python3
 # suites: slow
-"""The steps that copse init prints for a repair, on hosts whose settings have a past. Scripts stand in for ssh and systemd."""
+"""The repairs that copse init prints, and those of doc/repair.md and of its version 1.8.0, on hosts whose settings have a past.
+Scripts stand in for ssh and systemd."""
+import os
 import re
+import shlex
+import shutil
+import subprocess
 import sys
 
-from lib import page, quick_passwords
+from lib import quick_passwords
 from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
+from lib.procedure import Manual
+from lib.released_program import RELEASES
 
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 OWN_LINE = "max-connections: 777"
+# The real systemctl returns when the server is ready.
+HOST_SHELL = """cd /var/lib
+systemctl() {
+    command systemctl "$@"
+    while command systemctl show copse | grep -qx ActiveState=activating; do sleep 0.1; done
+}
+"""
 
 
 def as_root(lan, command):
@@ -32,6 +46,64 @@ def type_steps(lan, init):
     return printed
 
 
+def turns_of(block):
+    """Returns the host of each turn, or None for your computer, and the number of the member that stands for the example's m1."""
+    if block.conditions:
+        return [(None, n) for n in (1, 2, 3)] if block.conditions == ["for each member"] else []
+    if block.hosts.startswith("each member"):
+        return list(zip(HOSTS, (1, 2, 3)))
+    hosts = {"your computer": [None], "each machine": [], "each other member": HOSTS[1:], "`m1`": HOSTS[:1], "`m2`": HOSTS[1:2]}
+    return [(host, 1) for host in hosts[block.hosts]]
+
+
+def recast(text, example, number):
+    """Gives a command for one member to another one. A list of members stays."""
+    return re.sub(r"\S+", lambda word: word[0] if "," in word[0] else
+                  re.sub(r"\b(m|10\.0\.0\.)%d\b" % example, r"\g<1>%d" % number, word[0]), text)
+
+
+def type_step(lan, step, m2=2):
+    """The home directory of each host is its /var/lib. M2 is the number of the member that stands for the example's m2."""
+    for block in step.blocks:
+        for host, m1 in turns_of(block):
+            command = "set -e\n" + re.sub(r":$", ":/var/lib/", recast(block.command, 1, m1), flags=re.M)
+            if host:
+                command = "ssh %s %s" % (host, shlex.quote(HOST_SHELL + command))
+            command = recast(command, 2, m2)
+            if block.waits or "copse ls" in command:  # has_worked does not wait for a leader
+                wait_for(lambda c=command: has_worked(as_root(lan, c)), command, pause_s=0.2)
+            else:
+                done = as_root(lan, command)
+                assert done.returncode == 0, done
+
+
+def restore(lan, manual):
+    assert as_root(lan, "set -e; copse set /a 1; copse backup monday.jsonl; copse set /a later").returncode == 0
+    for step in manual.steps("restore"):
+        type_step(lan, step)
+    assert as_root(lan, "copse get --quorum /a").stdout == "1\n"
+
+
+def rebuild(lan, manual):
+    assert as_root(lan, "copse set /a 2 && copse --no-sync --endpoints https://10.0.0.1:2379 get --quorum /a").returncode == 0
+    steps = manual.steps("majority-lost")
+    for step in steps:
+        type_step(lan, step)
+    for number in manual.repeated("majority-lost"):
+        type_step(lan, steps[number - 1], m2=3)
+    assert as_root(lan, "copse --no-sync --endpoints https://10.0.0.3:2379 get --quorum /a").stdout == "2\n"
+
+
+def old_manual(lan):
+    """The last one without copse service."""
+    archive = subprocess.run(["git", "-C", os.environ["TOP_SRCDIR"], "archive", "--prefix=old/", RELEASES["1.8.0"], "doc"],
+                             capture_output=True, check=False) if shutil.which("git") else None
+    if not archive or archive.returncode != 0:
+        raise Skipped("git does not have version 1.8.0")
+    subprocess.run(["tar", "-x", "-C", lan.top], input=archive.stdout, check=True)
+    return Manual(lan.top / "old")
+
+
 def has_worked(done):
     """An even number of members, or a busy machine, gives the exit status 5 too."""
     return done.returncode == 0 or re.match(r"(\d) of \1 members up", done.stdout)
@@ -45,6 +117,22 @@ def set_up(lan):
     wait_for(lambda: as_root(lan, "copse set /a 1").returncode == 0, "no write", pause_s=0.2)
 
 
+def test_the_old_repairs_and_the_new_ones_follow_each_other(lan):
+    old, new = old_manual(lan), Manual()
+    set_up(lan)
+    for repair, manual in (restore, new), (rebuild, old), (rebuild, new), (restore, old):
+        repair(lan, manual)
+
+
+def test_the_commands_without_systemd_are_those_of_the_old_repairs(lan):
+    old = old_manual(lan)
+    typed = {line for name in ("restore", "majority-lost", "set-data-aside") for step in old.steps(name) for block in step.blocks
+             for line in block.command.splitlines()}
+    section = Manual().pages["repair.md"].partition("\n## Repair without systemd\n")[2].partition("\n## ")[0]
+    shown = set("".join(re.findall(r"^```sh\n(.*?)^```", section, re.M | re.S)).splitlines())
+    assert len(shown) > 10 and shown <= typed, shown - typed
+
+
 def test_a_rebuild_keeps_the_settings_of_the_hosts(lan):
     """The manual of 1.4.0 has left a list of all three members in the variables of m2."""
     set_up(lan)
@@ -52,7 +140,7 @@ def test_a_rebuild_keeps_the_settings_of_the_hosts(lan):
     lan.write("10.0.0.2/etc/default/copse", 'ETCD_NAME="m2"\nETCD_INITIAL_CLUSTER_STATE="existing"\n'
               'ETCD_INITIAL_CLUSTER="m1=https://10.0.0.1:2380,m2=https://10.0.0.2:2380,m3=https://10.0.0.3:2380"\n')
     for host in HOSTS:
-        lan.must("ssh %s 'systemctl disable --now copse'" % host)
+        lan.must("ssh %s copse service disable" % host)
     for host in HOSTS[0], HOSTS[2]:
         lan.must("ssh %s 'echo %s >>/etc/copse/copse.yaml'" % (host, OWN_LINE))
         lan.must("ssh %s 'cat >>/etc/copse/ca.pem' <other/ca.pem" % host)
@@ -77,8 +165,7 @@ def test_the_replacement_of_the_wrong_member_stops_at_its_first_step(lan):
 def main():
     quick_passwords.use()
     with Lan() as lan:
-        (lan.top / "bin/copse").unlink()
-        page.write_patient_copse(lan.top / "bin/copse")
+        lan.use_patient_copse()
         try:
             lan.connect()
             for host in HOSTS:

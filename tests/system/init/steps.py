@@ -16,11 +16,11 @@ from lib.procedure import Manual
 
 MANUAL = Manual()
 PAGES = "operate.md", "repair.md", "security.md", "secure-later.md"
-HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2], "the new host": [5], "each other member": [2, 3],
-         "each machine": [], "your computer": [None]}
-TRUE = {"with three or more members", "if the host still exists", "if the address of `m1` is new", "if its address is new",
+HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2], "the new host": [5], "your computer": [None]}
+TRUE = {"after `copse init`", "with three or more members", "if the host still exists", "if the address of `m1` is new",
         "unless it returns to its old cluster under its old name and address", "for each member"}
 THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
+LOG_IN = [".", "prod/admin/env"]
 
 
 def written(name, numbers, hosts=None, true=frozenset()):
@@ -28,7 +28,7 @@ def written(name, numbers, hosts=None, true=frozenset()):
     for number in numbers:
         for block in MANUAL.steps(name)[number - 1].blocks:
             for host in {**HOSTS, **(hosts or {})}[block.hosts] if set(block.conditions) <= TRUE | true else []:
-                for line in re.sub(r"([|&])\n +", r"\1 ", block.command).splitlines():
+                for line in re.sub(r"(?:([|&])| \\)\n +", r"\1 ", block.command).splitlines():
                     yield ["ssh", "-n", "10.0.0.%d" % host, line] if host else shlex.split(line)
 
 
@@ -37,14 +37,24 @@ def whole(name, first=1):
 
 
 def recast(commands, example, number):
-    """Gives the commands for one member to another one. The list of all members stays."""
-    return [[word if "COPSE_JOIN" in word else re.sub(r"\b(m|10\.0\.0\.)%d\b" % example, r"\g<1>%d" % number, word) for word in words]
+    """Gives the commands for one member to another one. A list of members stays."""
+    return [[word if "," in word else re.sub(r"\b(m|10\.0\.0\.)%d\b" % example, r"\g<1>%d" % number, word) for word in words]
             for words in commands]
 
 
 def with_repetition(name, first=1):
-    """For a list that says which steps to repeat for m3."""
+    """For a procedure that says which steps to repeat for m3."""
     return whole(name, first) + recast(written(name, MANUAL.repeated(name)), 2, 3)
+
+
+def settings_of(*hosts, are_new=False):
+    """"Give a host its settings", after the step with init. A host with a new address is cleaned first, but it keeps its data until
+    it joins."""
+    commands = []
+    for host in hosts:
+        cleaning = written("reuse-host", [1, 2] if are_new else [], {"the used host": [host]})
+        commands += [words for words in cleaning if words[-1] != "copse service set-aside"] + recast(whole("give-settings", 2), 3, host)
+    return commands
 
 
 def init(top, *words):
@@ -60,56 +70,64 @@ def printed_by(top, members, change=None):
     return [shlex.split(line) for line in re.findall(r"^  (?!https:|#)(.*)", printed, re.M)]
 
 
-def compare(top, members, commands, used_hosts=()):
-    """Only a check may come before the command of init, which prints that check after logging in. For a host that is new to the
-    cluster, init also prints the commands of "Reuse a host", in their order, and before the member is added."""
-    expected = list(commands)
-    if expected[0][1] == "status":
-        expected.insert(2, expected.pop(0))
-    printed = printed_by(top, members, expected.pop(0))
-    for host in used_hosts:
-        cleaning = list(written("reuse-host", [1, 2, 3], {"the used host": [host]}))
-        addition = printed.index(["copse", "member", "add", "m%d" % host, "https://10.0.0.%d:2380" % host])
-        assert cleaning and [words for words in printed[:addition] if words in cleaning] == cleaning, (cleaning, printed)
-        printed = [words for words in printed[:addition] if words not in cleaning] + printed[addition:]
+def compare(top, members, change, expected):
+    printed = printed_by(top, members, ["copse", "init", "prod", *change.split()])
     for ours, manuals in itertools.zip_longest(printed, expected):
         assert ours == manuals, (ours, manuals, printed)
 
 
 def test_add(top):
-    compare(top, THREE, whole("add-member"), used_hosts=[4])
+    compare(top, THREE, "--add m4=10.0.0.4", [LOG_IN, *settings_of(4, are_new=True), *whole("add-member")])
 
 
 def test_add_to_a_single_member(top):
-    compare(top, "m1=10.0.0.1", with_repetition("grow-single"), used_hosts=[2, 3])
+    compare(top, "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3", [LOG_IN, *settings_of(2, 3, are_new=True), *with_repetition("grow-single")])
 
 
 def test_remove(top):
-    compare(top, THREE, whole("remove-member"))
+    change, *steps = whole("remove-member")
+    compare(top, THREE, " ".join(change[3:]), steps)
 
 
 def test_move(top):
-    compare(top, THREE, whole("move-member"))
+    check, change, log_in, *steps = whole("move-member")
+    compare(top, THREE, " ".join(change[3:]), [log_in, check, *steps])
 
 
 def test_replace(top):
-    compare(top, THREE, whole("replace-member"))
+    check, *steps = whole("replace-member")
+    compare(top, THREE, "--replace m3", [LOG_IN, check, *settings_of(3), *steps])
 
 
 def test_rebuild(top):
-    compare(top, THREE, with_repetition("majority-lost", first=3))
+    compare(top, THREE, "--rebuild m1 m2 m3", [LOG_IN, *settings_of(2, 3), *with_repetition("majority-lost", first=2)])
 
 
 def test_rebuild_at_new_addresses(top):
-    """The page checks the status once more, after the clients have got the new addresses. Of those, init prints only the list."""
-    commands = with_repetition("new-addresses", first=3)
-    commands.remove(["copse", "status"])
-    compare(top, THREE.replace("10.0.0", "10.0.9"), commands)
+    compare(top, THREE.replace("10.0.0", "10.0.9"), "--rebuild " + THREE,
+            [LOG_IN, *settings_of(2, 3, 1, are_new=True), *with_repetition("majority-lost", first=2)])
+
+
+def test_a_rebuild_goes_on_without_the_members_that_it_leaves_out(top):
+    assert ["ssh", "-n", "10.0.0.2", "copse service continue-alone --without 10.0.0.3,10.0.0.1"] in printed_by(
+        top, THREE, "copse init prod --rebuild m2 m3".split())
+
+
+def test_the_steps_say_where_they_do_not_apply(top):
+    init(top, "init", "prod", *THREE.split())
+    printed = init(top, "init", "prod", "--replace", "m3")
+    assert '"Repair without systemd" in repair.md' in printed and "\n## Repair without systemd\n" in MANUAL.pages["repair.md"]
+    assert printed.index("would lock out your clients") < printed.index("scp")
+
+
+def test_repairs_are_short(_):
+    limits = {"replace-member": 5, "majority-lost": 6, "restore": 6, "give-settings": 3, "give-settings-plain": 3}
+    assert all(len(MANUAL.steps(name)) <= limit for name, limit in limits.items())
 
 
 def test_renew(top):
     renew, *for_m1 = written("renew-certificates", [1, 2, 3])
-    compare(top, THREE, [renew, *for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)])
+    compare(top, THREE, " ".join(renew[3:]), [*for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)])
 
 
 def test_set_up_a_single_member(top):
@@ -119,8 +137,7 @@ def test_set_up_a_single_member(top):
 
 def test_ssh_leaves_the_input_of_a_script_alone(top):
     """Otherwise the first ssh swallows the commands after it, if they are piped into a shell."""
-    texts = ["".join(re.findall(r"^ *```(?:sh|console)\n(.*?)^ *```$", page, re.M | re.S)) for name, page in MANUAL.pages.items()
-             if name != "upgrade.md"]
+    texts = ["".join(re.findall(r"^ *```(?:sh|console)\n(.*?)^ *```$", page, re.M | re.S)) for page in MANUAL.pages.values()]
     for words in "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3", "--renew", "--move m2=10.0.0.5", "--replace m3", "--remove m3", "--rebuild m2":
         texts.append(init(top, "init", "prod", *words.split()))
     calls = re.findall(r"(?<!\| )\bssh .*", re.sub(r"\\\n *", "", "".join(texts)))
@@ -140,25 +157,21 @@ def test_a_fetched_password_replaces_none(top):
 
 
 def test_a_procedure_that_stops_a_member_first_checks_the_others(_):
-    stop_all = {"set-up", "begin-again", "majority-lost", "new-addresses", "restore", "choose-another-backup", "go-back-to-etcd"}
-    only_member = {"grow-single", "open-server", "restore-server"}
+    stop_all = {"set-up", "begin-again", "majority-lost", "restore", "choose-another-backup", "go-back-to-etcd"}
+    only_member = {"grow-single", "open-server", "restore-server", "new-address-single"}
     no_member = {"remove-member", "undo-addition", "reuse-host", "set-data-aside"}  # the cluster has let the host go
     checked = []
     for name, (_page, steps) in MANUAL.procedures.items():
-        stops = re.search(r"systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", commands_of(steps))
+        stops = re.search(r"service disable|systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", commands_of(steps))
         if stops and name.removesuffix("-plain") not in stop_all | only_member | no_member:
             assert "copse status" in steps[0].blocks[0].command, name
             checked.append(name)
-    assert {"replace-member", "replace-member-plain", "peer-tls"} <= set(checked), checked
+    assert {"replace-member", "move-member", "peer-tls"} <= set(checked), checked
 
 
-def test_a_step_that_sets_data_aside_names_the_commands_for_a_wal_dir(_):
-    found = [(name, step) for name, (page, steps) in MANUAL.procedures.items() for step in steps
-             if page in PAGES and name != "set-data-aside" and "old-XXXX" in commands_of([step])]
-    assert len(found) > 10
-    for name, step in found:
-        assert commands_of([step]).splitlines() == commands_of(MANUAL.steps("set-data-aside")[::2]).splitlines(), (name, step.number)
-        assert step.links_to("#set-a-members-data-aside"), (name, step.number)
+def test_only_one_section_moves_data_by_hand(_):
+    by_hand = re.search(r"^## Repair without systemd\n.*?^## ", MANUAL.pages["repair.md"], re.M | re.S)[0]
+    assert [name for name, page in MANUAL.pages.items() if re.search("old-XXXX|has a `--wal-dir`[,*]", page.replace(by_hand, ""))] == []
 
 
 def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
@@ -169,7 +182,7 @@ def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
         if copy and page in PAGES and name != "set-up":
             assert "cp -p --backup=numbered $f $f.old" in commands_of(steps)[:copy.start()], name
             checked.append(name)
-    assert {"add-member", "restore", "renew-certificates", "change-ca"} <= set(checked), checked
+    assert {"give-settings", "move-member", "renew-certificates", "change-ca"} <= set(checked), checked
 
 
 if __name__ == "__main__":

@@ -2,7 +2,7 @@
 import re
 
 from lib import page
-from system.procedures.site import ADMIN, MACHINE, Member, succeeds
+from system.procedures.site import ADMIN, MACHINE, Member
 from system.procedures.steps import MANUAL, Steps, address_of, procedure, type_here
 from system.week.systemd_machines import eventually, on, sh, ssh, write
 
@@ -16,6 +16,12 @@ def install(site, host):
     with Steps(site, "install") as steps:
         steps.cast(m1=as_member(host))
         steps.type()
+
+
+def reinstall(site, member):
+    on(member.host, "systemctl disable --now copse && rm -rf /etc/copse /etc/default/copse /var/lib/copse /srv/copse-wal "
+       "/etc/systemd/system/copse.service.d /usr/local/bin/copse")
+    install(site, member.host)
 
 
 def run_another_server(host):
@@ -46,7 +52,7 @@ def set_up(site, kind):
         used = site.members[-1].host
         run_another_server(used)
         on(used, "echo COPSE_JOIN=10.0.0.99 >>/etc/default/copse && cd /etc/copse && echo name: earlier >copse.yaml && echo earlier >ca.pem && "
-           "echo COPSE_CONFIG_FILE=copse.yaml >service.env")
+           "touch key.pem && echo COPSE_CONFIG_FILE=copse.yaml >service.env")
         reuse(site, used, for_a_new_cluster=True)
         with Steps(site, "set-up") as steps:
             steps.cast(m1=site.members[0])
@@ -93,25 +99,27 @@ def update_endpoints(site):
         steps.type()
 
 
-def join(site, steps, numbers, member, is_new):
-    """Types the steps that let MEMBER join. A host that stays the same member gets no help, because the procedure must leave it its
-    URLs and certificates."""
-    lacks_address = is_new or not succeeds(member.host, "grep -qE '^COPSE_(ADDRESS|LISTEN_PEER_URLS)=' /etc/default/copse")
-    steps.cast(conditions={"if its address is new": is_new, "if its settings lack its name and address": lacks_address})
-    for number in numbers:
-        for equip in site.equip if lacks_address and number == steps.number_of("member add") else ():
+def give_settings(site, member, is_new=False, old_host=None, names_all=False):
+    """For a host that is new or reinstalled, or has had the address OLD_HOST. NAMES_ALL types the steps that are needed once
+    if addresses have changed."""
+    with Steps(site, "give-settings") as steps:
+        steps.cast(m3=member, texts={"10.0.9.3": old_host or ""},
+                   conditions={"if the member is new": is_new, "if a rebuild or restore has new addresses": names_all,
+                               "if it is new or reinstalled": not old_host, "if only its address has changed": bool(old_host)})
+        steps.type(1)
+        for equip in site.equip:
             equip(member)
-        steps.type(number)
+        steps.type_rest()
 
 
-def join_in_turn(site, steps, members, are_new):
-    """For a list that has m2 as its example, and says which steps to repeat for m3."""
-    numbers = MANUAL.repeated(steps.name)
+def join_in_turn(steps, members):
+    """For a procedure that has m2 as its example, and says which steps to repeat for m3."""
+    numbers = steps.repeated()
     steps.type_before(numbers[0])
     steps.skip(*numbers)  # there may be no members
     for member in members:
         steps.cast(m2=member)
-        join(site, steps, numbers, member, are_new)
+        steps.type(*numbers)
 
 
 def prepare_new_member(site):
@@ -122,6 +130,7 @@ def prepare_new_member(site):
     if site.has_run_copse(new.host):
         reuse(site, new.host)
     site.members.append(new)
+    give_settings(site, new, is_new=True)
     return new
 
 
@@ -138,28 +147,28 @@ def move_member(site, steps):
     old = site.random.choice(site.members)
     new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
     asked = site.random.choice([m for m in site.members if m != old] or [old])
-    steps.cast(m1=asked, m2=old, m5=new, hosts={"the old host": [old], "the new host": [new]},
-               conditions={"if `m2` has a `--wal-dir`": site.has_wal_dir(old.host)})
-    stop = steps.number_of("systemctl disable")
+    steps.cast(m1=asked, m2=old, m5=new, hosts={"the old host": [old], "the new host": [new]})
+    stop = steps.number_of("service disable")
     steps.type_before(stop + 1)
     if new.host not in site.servers:
         steps.skip(*range(stop, int(re.search(r"go on with step (\d+)", steps.steps[stop - 1].text)[1])))
         site.change_address(old.host)
+    site.members[site.members.index(old)] = new
     steps.type_before(steps.number_of("systemctl enable"))
     for equip in site.equip:
         equip(new)
-    site.members[site.members.index(old)] = new
     steps.type_rest()
     update_endpoints(site)
 
 
-@procedure("copy-files", when=lambda site: site.kind == "init")
+@procedure("give-settings", when=lambda site: site.kind == "init")
 def copy_files(site, steps):
     member, edit = site.random.choice(site.members), "# edited on the host"
     on(member.host, "echo '%s' >>/etc/copse/copse.yaml" % edit)
-    steps.cast(m1=member)
-    assert edit in steps.type(1)[ADMIN]
-    steps.type(2)
+    steps.cast(m3=member)
+    steps.skip(1)  # as "Copy a member's files" says
+    assert edit in steps.type(2)[ADMIN]
+    steps.type(3)
     assert edit in on(member.host, "cat /etc/copse/copse.yaml.old") and edit not in on(member.host, "cat /etc/copse/copse.yaml")
 
 
@@ -177,6 +186,16 @@ def begin_again(site, steps):
     on(MACHINE, "systemctl try-restart 'copse-pull@*' 'copse-register@*'")
 
 
+@procedure("set-data-aside", when=lambda site: site.spare_hosts())
+def set_data_aside(site, steps):
+    host = site.random.choice(site.spare_hosts())
+    reinstall(site, as_member(host))
+    run_another_server(host)
+    steps.cast(hosts={"that host": [host]})
+    steps.type()
+    on(host, "test ! -e /var/lib/copse/member && copse verify /var/lib/copse/old-*")
+
+
 @procedure("remove-member", when=lambda site: len(site.members) > 1)
 def remove_member(site, steps):
     member = site.random.choice(site.members)
@@ -190,15 +209,15 @@ def remove_member(site, steps):
 def grow_single(site, steps):
     """It may stop at two members, so that later procedures meet that size too."""
     new = [prepare_new_member(site) for _ in range(site.random.choice([1, 2]))]
-    steps.cast(m1=site.members[0], texts={"m2=10.0.0.2 m3=10.0.0.3": " ".join(m.name + "=" + m.host for m in new)})
-    join_in_turn(site, steps, new, True)
+    steps.cast(m1=site.members[0])
+    join_in_turn(steps, new)
     update_endpoints(site)
 
 
 def add(site, steps):
     new = prepare_new_member(site)
     steps.cast(m4=new)
-    join(site, steps, sorted(steps.left), new, True)
+    steps.type()
     return new
 
 

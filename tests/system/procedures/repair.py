@@ -1,7 +1,7 @@
 """The procedures of doc/repair.md, each after its accident."""
 import re
 
-from system.procedures.operate import clients_reach_no_member, install, join, join_in_turn
+from system.procedures.operate import give_settings, join_in_turn, reinstall, update_endpoints
 from system.procedures.site import MACHINE
 from system.procedures.steps import Steps, procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
@@ -19,12 +19,6 @@ def lose_disk(site, member):
     attempt(ssh(member.host, "timeout 5 systemctl start copse"))  # it may serve, refuse, or go on waiting for its cluster
 
 
-def reinstall(site, member):
-    on(member.host, "systemctl disable --now copse && rm -rf /etc/copse /etc/default/copse /var/lib/copse /srv/copse-wal "
-       "/etc/systemd/system/copse.service.d /usr/local/bin/copse")
-    install(site, member.host)
-
-
 def stop_one_by_one(site, members):
     """As in a real shutdown, the members that stop later have more writes."""
     for member in members:
@@ -32,11 +26,11 @@ def stop_one_by_one(site, members):
         site.try_write()
 
 
-def newest(site, last_entries):
+def newest(members, printed):
+    """PRINTED has the last write of each host, in the words of either manual."""
     def term_and_index(member):
-        index, term = re.fullmatch(r'"index":(\d+),"term":(\d+)', last_entries[member.host].splitlines()[-1]).groups()
-        return int(term), int(index)
-    return max((m for m in site.members if m.host in last_entries), key=term_and_index)
+        return [int(re.findall(word + r'[":]* ?(\d+)', printed[member.host])[-1]) for word in ("term", "index")]
+    return max(members, key=term_and_index)
 
 
 @procedure("no-leader")
@@ -48,14 +42,19 @@ def no_leader(site, steps):
 
 
 def go_on_with(site, name, run, *arguments):
-    """Types the list to which the text below another one sends the reader."""
+    """Types the procedure to which the text below another one sends the reader."""
     with Steps(site, name) as steps:
         run(site, steps, *arguments)
 
 
-def replace(site, steps, member):
+def replace(_site, steps, member):
     steps.cast(m3=member)
-    join(site, steps, sorted(steps.left), member, False)
+    steps.type()
+
+
+def get_a_fresh_host(site, member):
+    reinstall(site, member)
+    give_settings(site, member)
 
 
 @procedure("replace-member", when=lambda site: len(site.members) >= 3)
@@ -63,7 +62,7 @@ def replace_member(site, steps):
     member = site.members[0]  # the oldest is the likeliest to have settings that create a cluster
     if site.random.random() < 0.4:
         member = site.random.choice(site.members)
-        reinstall(site, member)
+        get_a_fresh_host(site, member)
     else:
         lose_disk(site, member)
         for _ in range(5):
@@ -72,18 +71,20 @@ def replace_member(site, steps):
 
 
 def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
-    steps.cast(hosts={"each member that you can reach": site.members, "each member that has its data": with_data})
-    compare = steps.number_of("copse dump")
-    steps.type_before(compare)
-    last_entries = steps.type(compare)
-    chosen = chosen or newest(site, last_entries)
-    site.members = [chosen, *(m for m in site.members if m != chosen)]  # the order in which init --rebuild must name them
-    steps.cast(m1=chosen, conditions={"if the address of `m1` is new": have_moved, **clients_reach_no_member(site)})
-    join_in_turn(site, steps, site.members[1:], have_moved)  # the part `move` has Patroni
+    steps.cast(hosts={"each member that you can reach": site.members})
+    last_writes = steps.type(1)
+    chosen = chosen or newest(with_data, last_writes)
+    others = [m for m in site.members if m != chosen]
+    steps.cast(m1=chosen, conditions={"if the address of `m1` is new": have_moved},
+               texts={"--without 10.0.0.2,10.0.0.3": "--without " + ",".join(m.host for m in others)})
+    steps.type(2, 3)
+    if have_moved:
+        update_endpoints(site)
+    join_in_turn(steps, others)  # the part `move` has Patroni
 
 
-@procedure("majority-lost", when=lambda site: len(site.members) >= 2)
-def majority_lost(site, steps):
+def lose_majority(site):
+    """Returns the members that have lost their disks."""
     lost = site.random.sample(site.members, (len(site.members) + 1) // 2)
     since = site.now()
     everyone = ",".join(m.name + "=" + m.peer_url for m in site.members)
@@ -92,25 +93,50 @@ def majority_lost(site, steps):
         # The manual of 1.4.0 left these variables on a host that it had replaced.
         on(member.host, "printf 'ETCD_INITIAL_CLUSTER=%s\\nETCD_INITIAL_CLUSTER_STATE=existing\\n' >>/etc/default/copse" % everyone)
     site.announce_loss(since)
+    return lost
+
+
+@procedure("majority-lost", when=lambda site: len(site.members) >= 2)
+def majority_lost(site, steps):
+    lost = lose_majority(site)
+    if site.random.random() < 0.5:
+        get_a_fresh_host(site, lost[0])
     continue_alone(site, steps, [m for m in site.members if m not in lost])
 
 
-@procedure("new-addresses")
-def new_addresses(site, steps):
+@procedure("old-majority-lost", when=lambda site: len(site.members) >= 2)
+def old_majority_lost(site, steps):
+    lost = lose_majority(site)
+    with_data = [m for m in site.members if m not in lost]
+    steps.cast(hosts={"each member that you can reach": site.members, "each member that has its data": with_data})
+    steps.type(1)
+    chosen = newest(with_data, steps.type(2))
+    site.members = [chosen, *(m for m in site.members if m != chosen)]  # the order in which init --rebuild must name them
+    steps.cast(m1=chosen, conditions={"if its settings lack its name and address": False})
+    join_in_turn(steps, site.members[1:])
+
+
+def change_all_addresses(site):
     stop_one_by_one(site, site.random.sample(site.members, len(site.members)))
-    moved = []
-    for old in list(site.members):
-        new = old.at(site.change_address(old.host))
+    before, site.members = site.members, [m.at(site.change_address(m.host)) for m in site.members]
+    for new in site.members:
         on(new.host, "systemctl start --no-block copse")
-        if site.kind == "plain":
-            site.members = [new]  # each member has its own old address to replace
-            steps.cast(texts={"10.0.9.1": old.host})
-            steps.type(1)
-        for equip in site.equip:
-            equip(new)
-        moved.append(new)
-    site.members = moved
-    continue_alone(site, steps, moved, have_moved=True)
+    for old, new in zip(before, site.members):
+        give_settings(site, new, old_host=old.host, names_all=old is before[0])
+
+
+@procedure("new-addresses", when=lambda site: len(site.members) > 1, types="majority-lost")
+def new_addresses(site, steps):
+    change_all_addresses(site)
+    continue_alone(site, steps, site.members, have_moved=True)
+
+
+@procedure("new-address-single", when=lambda site: len(site.members) == 1)
+def new_address_of_a_single_server(site, steps):
+    change_all_addresses(site)
+    steps.cast(m1=site.members[0])
+    steps.type()
+    update_endpoints(site)
 
 
 @procedure("different-histories", when=lambda site: len(site.members) >= 3)
@@ -147,26 +173,38 @@ def different_histories(site, steps):
     sh("copse rm /other-history", status=0 if keeps_leader else 4)
 
 
-def restore(site, steps, backup, since=None, reinstalled=()):
+def restore(site, steps, backup, since=None):
     """SINCE is the time of the backup, if later writes are lost."""
-    steps.cast(texts={"monday.jsonl": backup}, hosts={"each reinstalled member": reinstalled})
-    steps.type(1, 2)
+    steps.cast(texts={"monday.jsonl": backup}, hosts={"each reinstalled member": []})
+    steps.type_before(steps.number_of("disable") + 1)
     if since is not None:
         site.announce_loss(since)
     check = steps.number_of("copse ls")
     steps.type_before(check)  # the part `move` has Patroni
     assert "/written" in "".join(steps.type(check).values())
+    steps.type_rest()
+
+
+def back_up(site):
+    """Returns the time of the backup, which lacks the last write."""
+    since = site.now()
+    sh("copse backup monday.jsonl")
+    site.try_write()
+    return since
 
 
 @procedure("restore")
 def restore_a_backup(site, steps):
-    since = site.now()
-    sh("copse backup monday.jsonl")
-    site.try_write()
-    reinstalled = [m for m in site.members if site.kind == "init" and site.random.random() < 0.5]
-    for member in reinstalled:
-        reinstall(site, member)
-    restore(site, steps, "monday.jsonl", since, reinstalled)
+    since = back_up(site)
+    for member in site.members:
+        if site.random.random() < 0.5:
+            get_a_fresh_host(site, member)
+    restore(site, steps, "monday.jsonl", since)
+
+
+@procedure("old-restore")
+def old_restore(site, steps):
+    restore(site, steps, "monday.jsonl", back_up(site))
 
 
 @procedure("disk-full")

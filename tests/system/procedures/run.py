@@ -51,7 +51,7 @@ def run(site, name):
     begin = time.monotonic()
     site.transcript.clear()
     assert PROCEDURES[name].applies(site), "the precondition of %s does not hold" % name
-    with Steps(site, name) as steps:
+    with Steps(site, PROCEDURES[name].types) as steps:
         PROCEDURES[name].run(site, steps)
     writes = site.check()
     print("ok   %s (%.0f s; then %d members, %d writes)" % (name, time.monotonic() - begin, len(site.members), writes))

@@ -2,7 +2,7 @@
 import os
 import unittest.mock
 
-from system.procedures.repair import reinstall
+from system.procedures.operate import reinstall
 from system.procedures.site import Member
 from system.procedures.steps import VARIABLES, Steps, procedure, type_on
 from system.week.systemd_machines import attempt, eventually, on, reboot, sh
@@ -62,7 +62,7 @@ def life_of_a_server(site, steps):
                                                          "-e root.password": "-e kept/root.password"})
     hour, day = sorted(type_for(site, server, "backup-timer")[host].split()[-2:])
     assert hour[:2].isdigit() and day[:3].isalpha(), (hour, day)
-    repeat_first_step(site, server, "backup-timer")
+    type_for(site, server, "backup-timer")  # it works a second time
     sh("scp -p %s:%s/%s kept/" % (host, BACKUPS, day))
     on(host, "cp %s/%s %s/kept.jsonl" % (BACKUPS, day, BACKUPS))  # the timer replaces the day's file at the next full hour
 
@@ -73,16 +73,17 @@ def life_of_a_server(site, steps):
     lose_host(site, server)
     type_for(site, server, "replace-host", {"Thu.jsonl": "kept/" + day, "-p root.password": "-p kept/root.password"})
     type_for(site, server, "restore-server", {"Thu.jsonl": day})
-    type_for(site, server, "backup-timer", {"user add backup --backup": "user passwd backup"})
+    type_for(site, server, "backup-timer")
     check_the_backup_is_served(server)
     lose_host(site, server)
 
 
 @procedure("backup-timer-cluster", when=lambda site: site.kind == "init")
 def backup_timer_of_a_cluster(site, steps):
-    member = site.random.choice(site.members)
-    steps.cast(m1=member)
-    assert len(steps.type()[member.host].split()) >= 2
-    on(member.host, "copse verify $(ls %s/*.jsonl | head -n 1)" % BACKUPS)
-    on(member.host, "systemctl disable --now copse-backup.timer && rm -r %s /etc/copse/backup.*" % BACKUPS)
+    """The second time, the host of the timer has been lost, and its account still exists."""
+    for member in site.random.choices(site.members, k=2):
+        steps.cast(m1=member)
+        assert len(steps.type()[member.host].split()) >= 2
+        on(member.host, "copse verify $(ls %s/*.jsonl | head -n 1)" % BACKUPS)
+        on(member.host, "systemctl disable --now copse-backup.timer && rm -r %s /etc/copse/backup.*" % BACKUPS)
     sh("copse user remove backup && copse role remove backup")

@@ -12,6 +12,8 @@ from system.procedures.site import ADMIN, MACHINE, Member, has_worked
 from system.week.systemd_machines import attempt, on, ssh
 
 MANUAL = Manual()
+OLD = "old-"  # before the name of a procedure that is typed from the manual of 1.8.0, whose steps must keep working
+OLD_MANUAL = Manual("/mnt/1.8.0")
 ADDRESS = r"10\.0\.0\.\d(?!\d)"
 # A list in an example stands for all members: the form of an item, what separates the items, and a member's real item.
 LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.peer_url),
@@ -22,10 +24,9 @@ LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.pee
          (r"m\d", " ", lambda m: m.name)]
 # Each block has a shell of its own, so the variables of a host's shell are kept in this file.
 VARIABLES = "/run/typed-variables"
-# These jobs have a list of their own for a cluster with plain settings.
-PLAIN = {"set-up": "set-up-plain", "add-member": "add-member-plain", "grow-single": "grow-single-plain",
-         "remove-member": "remove-member-plain", "move-member": "move-member-plain", "replace-member": "replace-member-plain",
-         "majority-lost": "majority-lost-plain", "new-addresses": "new-addresses-plain", "restore": "restore-plain"}
+# These jobs have a procedure of their own for a cluster with plain settings.
+PLAIN = {"set-up": "set-up-plain", "give-settings": "give-settings-plain", "old-majority-lost": "old-majority-lost-plain",
+         "old-restore": "old-restore-plain"}
 
 
 @dataclasses.dataclass
@@ -33,15 +34,17 @@ class Procedure:
     name: str
     run: Callable
     applies: Callable
+    types: str
 
 
 PROCEDURES = {}
 
 
-def procedure(name, when=lambda site: True):
-    """Marks the function (site, steps) that causes a procedure's accident, casts its members and types it. WHEN is its precondition."""
+def procedure(name, when=lambda site: True, types=None):
+    """Marks the function (site, steps) that causes a procedure's accident, casts its members and types it. WHEN is its precondition.
+    TYPES names the procedure of the manual, if this is a second accident for it."""
     def register(run):
-        PROCEDURES[name] = Procedure(name, run, when)
+        PROCEDURES[name] = Procedure(name, run, when, types or name)
         return run
     return register
 
@@ -74,7 +77,8 @@ class Steps:
 
     def __init__(self, site, name):
         self.site, self.name = site, PLAIN.get(name, name) if site.kind == "plain" else name
-        self.page, self.steps = MANUAL.procedures[self.name]
+        self.manual = OLD_MANUAL if name.startswith(OLD) else MANUAL
+        self.page, self.steps = self.manual.procedures[self.name.removeprefix(OLD)]
         self.left = {step.number for step in self.steps}
         self.members, self.hosts, self.texts = {}, {}, {}
         self.conditions = {"after `copse init`": site.kind == "init", "with plain settings": site.kind == "plain",
@@ -107,8 +111,11 @@ class Steps:
         return outputs
 
     def number_of(self, command):
-        """Returns the number of the first step that has this part of a command. The lists for the two kinds differ in their numbers."""
+        """Returns the number of the first step that has this part of a command."""
         return next(step.number for step in self.steps if any(command in block.command for block in step.blocks))
+
+    def repeated(self):
+        return self.manual.repeated(self.name.removeprefix(OLD))
 
     def type_before(self, number):
         """Types the steps before this one that are still left."""
@@ -165,11 +172,11 @@ class Steps:
         return re.sub(pattern, lambda found: rules[found.lastindex - 1][1], command)
 
     def type_on_host(self, number, block, host, members, status):
-        """A step that sets data aside sends a host with a --wal-dir to other commands."""
-        if not self.steps[number - 1].links_to("#set-a-members-data-aside"):
+        """In the old manual, a step that sets data aside sends a host with a --wal-dir to other commands."""
+        if self.manual is MANUAL or not self.steps[number - 1].links_to("#set-a-members-data-aside"):
             return self.type_block(number, block, host, members, status)
         if self.site.has_wal_dir(host):
-            with Steps(self.site, "set-data-aside") as instead:
+            with Steps(self.site, OLD + "set-data-aside") as instead:
                 instead.cast(hosts={"that host": [host]})
                 instead.type()
         else:

@@ -11,7 +11,6 @@ COPY_SETTINGS, CHECK_SETTINGS, STOP_ETCD, BACK_UP, RESTORE, START, STATUS = 2, 4
 CONDITIONS = BY_VARIABLES, BY_SCRIPT, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES, PLAIN = (
     "if etcd is configured by variables", "if a shell script reads those variables", "if etcd has a `--config-file`", "if etcd uses TLS",
     "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with plain settings")
-NEVER = "if it has a `--wal-dir`", "if its settings lack its name and address"
 COMPUTER = "your computer"
 # A warning about a setting, except that the variables of the move win over the cluster in a settings file.
 COMPLAINT = re.compile(r"discovery\.|option\.(?!overridden flag=initial-cluster\S* winner=\S+ ignored=/etc/copse/copse.yaml)")
@@ -43,11 +42,11 @@ class Operator:
         """Returns the host, the command, and whether it is repeated until it succeeds."""
         hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "the server": self.members,
                  "one database host": self.databases[:1], "each database host": self.databases, COMPUTER: [COMPUTER],
-                 "`m3`": self.members[-1:]}
+                 "each member that you can reach": self.members, "`m1`": self.members[:1], "`m2`": self.members[1:2], "`m3`": self.members[-1:]}
         texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh -n m1": "ssh -n " + self.members[0], **self.texts}
         found = []
         for block in self.manual.steps(name)[number - 1].blocks:
-            assert set(block.conditions) <= {*CONDITIONS, *NEVER}, block
+            assert set(block.conditions) <= set(CONDITIONS), block
             command = block.command
             for text, typed in texts.items():
                 command = command.replace(text, typed)

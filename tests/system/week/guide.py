@@ -89,8 +89,7 @@ def main():
         raise Skipped("not installed: " + ", ".join(missing))
     quick_passwords.use()
     with Lan("".join("%s %s\n" % (address, host) for host, address in HOSTS.items())) as lan:
-        (lan.top / "bin/copse").unlink()
-        page.write_patient_copse(lan.top / "bin/copse")
+        lan.use_patient_copse()
         lan.write("etc/nginx/nginx.conf", NGINX)
         (lan.top / "etc/nginx/conf.d").mkdir()
         lan.write("units/app", "#!/bin/sh -e\n" + script_of(unit_of_application())).chmod(0o755)

@@ -14,7 +14,6 @@ import subprocess
 import sys
 import threading
 
-from lib import page
 from lib.background import Background
 from lib.client import JSON, Client
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
@@ -489,8 +488,7 @@ def test_a_single_server_with_flags_there_and_back(lan):
 def main():
     needs("etcd", "etcdctl", "jq")
     with Lan() as lan:
-        (lan.top / "bin/copse").unlink()
-        page.write_patient_copse(lan.top / "bin/copse")
+        lan.use_patient_copse()
         lan.write("units/etcd", ETCD_UNIT).chmod(0o755)
         lan.write("bin/systemd-run", SYSTEMD_RUN).chmod(0o755)
         (lan.top / "bin/awk").symlink_to(os.path.realpath(shutil.which("awk")))  # the hosts have no /etc/alternatives

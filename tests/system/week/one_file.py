@@ -41,8 +41,7 @@ def test_the_page_works_as_typed(lan):
 def main():
     quick_passwords.use()
     with Lan() as lan:
-        (lan.top / "bin/copse").unlink()
-        page.write_patient_copse(lan.top / "bin/copse")
+        lan.use_patient_copse()
         lan.write("units/app", APP).chmod(0o755)
         try:
             lan.connect()

@@ -31,8 +31,7 @@ def test_the_page_works_as_typed(lan):
 def main():
     quick_passwords.use()
     with Lan() as lan:
-        (lan.top / "bin/copse").unlink()
-        page.write_patient_copse(lan.top / "bin/copse")
+        lan.use_patient_copse()
         try:
             lan.connect()
             for host in HOSTS:

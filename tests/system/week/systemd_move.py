@@ -75,7 +75,6 @@ def run(host: str, command: str) -> subprocess.CompletedProcess:
 OPERATOR = Operator(run, MEMBERS, SEVERAL, PLAIN, WITH_TLS, WITH_PATRONI, AFTER_WRITES)
 OPERATOR.own_conditions = {"m1": {BY_FILE}, "m2": {BY_VARIABLES, BY_SCRIPT}, "m3": {BY_VARIABLES}}
 OPERATOR.databases = list(DATABASES)
-HTTPS = {"http:": "https:"}  # the lists for plain settings say to write this for ports with TLS
 
 
 def identity() -> list[str]:
@@ -201,10 +200,8 @@ def a_reboot_brings_back_copse() -> None:
 
 
 def a_replaced_member_keeps_its_tls() -> None:
-    with_tls = Operator(run, MEMBERS)
-    with_tls.texts = HTTPS
     with no_write_fails():
-        with_tls.type("replace-member-plain")
+        OPERATOR.type("replace-member")
     assert len(set(identity())) == 1 and "http:" not in sh("copse member list")
 
 
@@ -213,14 +210,25 @@ def a_restore_stops_no_write() -> None:
     with no_write_fails():
         sh("copse backup monday.jsonl")
         on("m1", PATRONICTL + "pause --wait")
-        OPERATOR.type("restore-plain", 2, 2)
-        for host, address in ADDRESSES.items():
+        for host in MEMBERS:
             sh(f"scp monday.jsonl {host}:")
-            own = Operator(run, [host])
-            own.texts = {"--name m1": "--name " + host, "urls http://10.0.0.1": "urls http://" + address, **HTTPS}
-            own.type("restore-plain", 4, 4)
-        OPERATOR.type("restore-plain", 5, 6)
+        OPERATOR.type("restore", 3, 5)
         OPERATOR.type("restart-patroni")
+
+
+def patroni_works_after_a_rebuild() -> None:
+    """Writes may fail, because Patroni cannot be paused while the cluster has no majority."""
+    count = rows()
+    OPERATOR.type("majority-lost", 1, 2)
+    OPERATOR.type("restart-patroni")
+    for host in MEMBERS[1:]:
+        joining = Operator(run, ["m1", host])
+        joining.texts = {"m2 https://10.0.0.2": f"{host} https://{ADDRESSES[host]}"}
+        joining.type("majority-lost", 4, 5)
+    all_members_are_up()
+    primary()
+    eventually(PSQL + "'insert into orders default values'")
+    assert rows() > count
 
 
 def the_way_back_stops_no_write() -> None:
@@ -235,4 +243,5 @@ def the_way_back_stops_no_write() -> None:
 
 if __name__ == "__main__":
     run_steps([patroni_runs_on_etcd, the_check_of_the_settings_shows_mistakes, the_move_stops_no_write, patroni_switches_over_with_copse,
-               a_reboot_brings_back_copse, a_replaced_member_keeps_its_tls, a_restore_stops_no_write, the_way_back_stops_no_write], MEMBERS)
+               a_reboot_brings_back_copse, a_replaced_member_keeps_its_tls, a_restore_stops_no_write, patroni_works_after_a_rebuild,
+               the_way_back_stops_no_write], MEMBERS)

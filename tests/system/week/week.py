@@ -97,11 +97,10 @@ def lose_the_leader(company):
 def replace_a_member(company):
     company.machines["m3"].power_off()
     wait_for(lambda: company.leader() is not company.machines["m3"], "no new leader")
+    company.type("ssh 10.0.0.3 copse service disable")
     company.type("copse member remove m3", ROOT)
-    company.type("copse member add m3 https://10.0.0.3:2380 | grep ^ETCD_ >settings", ROOT)
-    company.type("ssh 10.0.0.3 'systemctl stop copse; rm -rf /var/lib/copse/member'")
-    company.lan.must("cat settings >>10.0.0.3/etc/default/copse")
-    company.type("ssh 10.0.0.3 systemctl start copse")
+    company.type("copse member add m3 https://10.0.0.3:2380", ROOT)
+    company.type("ssh 10.0.0.3 copse service join " + ",".join(MEMBERS.values()))
     company.all_members_are_up()
 
 
@@ -155,12 +154,10 @@ def restore(company):
     for name, host in MEMBERS.items():
         company.machines[name].power_off()
         company.lan.must(f"rm -r {host}/lib/copse")
-    cluster = ",".join("%s=https://%s:2380" % member for member in MEMBERS.items())
-    for name, host in MEMBERS.items():
+    company.type("copse verify friday.jsonl")
+    for host in MEMBERS.values():
         company.type(f"scp friday.jsonl {host}:/var/lib/")
-        company.type(f"ssh {host} copse restore /var/lib/friday.jsonl --data-dir /var/lib/copse --name {name} "
-                     f"--initial-advertise-peer-urls https://{host}:2380 --initial-cluster {cluster}")
-        company.type(f"ssh {host} 'chown -R copse: /var/lib/copse && systemctl start copse'")
+        company.type(f"ssh {host} copse service restore /var/lib/friday.jsonl")
     company.all_members_are_up()
     company.all_are_current(above=100_000_000)
     all_serve(company, 4)
