@@ -27,24 +27,33 @@ static int check_data(struct host *h)
 
 static const struct command_member *find_self(const struct host *h)
 {
-    for (unsigned i = 0; i < h->data.members.n; i++)
-        if (h->data.members.m[i].id == h->data.member_id)
-            return &h->data.members.m[i];
-    return NULL;
+    return peers_find_id(&h->data.members, h->data.member_id);
+}
+
+/* Where the others reach this member. The settings may lack that after the first start. */
+static struct span own_url(const struct host *h)
+{
+    const struct command_member *self = find_self(h);
+
+    if (host_has_address(h) || self == NULL || self->n_peer_urls == 0)
+        return h->options.advertise_peer.text[0];
+    return self->peer_urls[0];
 }
 
 /* This catches the line for one host, typed on another. */
 static int check_not_among(struct host *h, const struct peers *given)
 {
+    struct span own = own_url(h);
+
     for (const struct span *url = given->urls; url < given->urls + given->n; url++) {
         struct peer_url parts = peer_url_split(*url);
         bool is_own_name =
             span_eq_nocase(parts.host, h->options.name) && span_eq(parts.port, SPAN("2380"));
 
-        if (!is_own_name && !peers_is_own(h, *url))
+        if (!is_own_name && !peers_is_own(h, *url) && !initial_cluster_same_address(own, *url))
             continue;
-        HOST_REFUSE(h, "this host is %s at %s, one of those to continue without", h->options.name,
-                    h->options.initial_advertise_peer_urls);
+        HOST_REFUSE(h, "this host is %s at %.*s, one of those to continue without", h->options.name,
+                    (int)own.len, own.ptr);
         return host_advise(h, "Type this command only on the member that is to continue.");
     }
     return 0;
@@ -171,8 +180,7 @@ static void print_next_steps(const struct host *h)
     const struct options *o = &h->options;
     const struct command_member *self = find_self(h);
     bool has_moved = host_has_address(h) && peers_find_own(&h->data.members, h) != self;
-    struct span url =
-        has_moved || self->n_peer_urls == 0 ? o->advertise_peer.text[0] : self->peer_urls[0];
+    struct span url = own_url(h);
 
     printf("%s is now the only member, and takes writes.\n", o->name);
     if (has_moved)

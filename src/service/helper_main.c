@@ -55,8 +55,13 @@ void helper_main(int argc, char **argv)
     struct buf strings = {0};
     char directory[PATH_MAX];
     const char *job = getenv(HELPER_VARIABLE);
-    int rv;
+    int rv, report_fd = dup(STDOUT_FILENO);
 
+    /* The server may be set to log to standard output, which would spoil the report. */
+    if (report_fd < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0) {
+        fprintf(stderr, "copse: redirect standard output: %s\n", strerror(errno));
+        exit(EXIT_FAILURE);
+    }
     voice_set(VOICE_PLAIN);
     if (argc > 1 && strcmp(argv[1], "serve") == 0) {
         argc--;
@@ -76,9 +81,9 @@ void helper_main(int argc, char **argv)
         rv = check_settings(argc, argv, &report);
     }
     report.problem.code = rv;
-    rv = file_write_fd(STDOUT_FILENO, span_make(&report, sizeof(report)));
+    rv = file_write_fd(report_fd, span_make(&report, sizeof(report)));
     if (rv == 0)
-        rv = file_write_fd(STDOUT_FILENO, buf_as_span(&strings));
+        rv = file_write_fd(report_fd, buf_as_span(&strings));
     if (rv != 0)
         fprintf(stderr, "copse: write the report: %s\n", strerror(-rv));
     buf_fini(&strings);

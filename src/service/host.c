@@ -137,13 +137,15 @@ int host_read_data(struct host *h)
 
 /* ---- checking ---- */
 
-/* A server without data only waits to join. One that systemd starts again and again has failed. */
+/* A server that is starting without data only waits to join. One that systemd starts again and
+ * again has failed. */
 static int check_stopped(struct host *h)
 {
     char name[HOST_NAME_MAX + 1] = "";
-    bool is_starting = h->unit.activity == UNIT_STARTING && !h->unit.has_restarted;
+    bool is_starting =
+        h->unit.activity == UNIT_STARTING && !h->unit.has_restarted && h->data.state != DATA_NONE;
 
-    if (h->data.state == DATA_NONE || (h->unit.activity != UNIT_RUNNING && !is_starting)) {
+    if (h->unit.activity != UNIT_RUNNING && !is_starting) {
         if (h->unit.activity == UNIT_STOPPED && h->data.is_in_use)
             return HOST_REFUSE(h, "a process outside of copse.service uses %s. Stop it first",
                                h->data_dir);
@@ -152,6 +154,10 @@ static int check_stopped(struct host *h)
     (void)gethostname(name, sizeof(name) - 1);
     HOST_REFUSE(h, "the member %s runs on this host, %s", h->options.name, name);
     host_advise(h, "If you have typed this command before, it is done: see copse status.");
+    if (h->data.state != DATA_INTACT)
+        host_advise(h,
+                    "%s has no intact data, so a stop may lose keys. Save them with copse backup.",
+                    h->data_dir);
     return host_advise(h, "If this is the right host, first run: copse service disable");
 }
 
@@ -163,15 +169,7 @@ int host_read_stopped(struct host *h)
         rv = host_read_data(h);
     if (rv == 0) /* reading may have taken a while */
         rv = unit_look(&h->unit, &h->err);
-    if (rv == 0)
-        rv = check_stopped(h);
-    if (rv != 0)
-        return rv;
-    rv = service_user_enter(&h->user, &h->err);
-    if (rv == 0)
-        rv = old_data_check(h->data_dir, h->wal_dir, &h->err);
-    service_user_leave(&h->user);
-    return rv;
+    return rv == 0 ? check_stopped(h) : rv;
 }
 
 int host_check_startable(struct host *h)
@@ -189,6 +187,21 @@ int host_check_startable(struct host *h)
         return host_advise(h, "Delete that setting.");
     }
     return 0;
+}
+
+int host_check_movable(struct host *h)
+{
+    int rv = service_user_enter(&h->user, &h->err);
+
+    if (rv == 0)
+        rv = old_data_check(h->data_dir, h->wal_dir, &h->err);
+    service_user_leave(&h->user);
+    if (rv != 0 || h->options.unused_dir == NULL)
+        return rv;
+    HOST_REFUSE(h, "the data is in %s, but without it the server would use %s, as its settings say",
+                h->data_dir, h->options.unused_dir);
+    return host_advise(h, "First add this line to " VARIABLES_FILE ": COPSE_DATA_DIR=%s",
+                       h->data_dir);
 }
 
 bool host_has_address(const struct host *h)

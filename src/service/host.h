@@ -44,11 +44,13 @@ int host_read_options(struct host *h, const struct helper_result *process, const
                       struct options *out) CP_MUST_CHECK;
 /* Fills in h->data. Missing or damaged data is no failure. */
 int host_read_data(struct host *h) CP_MUST_CHECK;
-/* Reads the settings and the data, and refuses unless the server is stopped and its data can be
- * moved. That catches the wrong host, and a command that is typed twice. */
+/* Reads the settings and the data, and refuses unless the server is stopped. That catches the wrong
+ * host, and a command that is typed twice. */
 int host_read_stopped(struct host *h) CP_MUST_CHECK;
 /* Refuses settings with which a member could not start. */
 int host_check_startable(struct host *h) CP_MUST_CHECK;
+/* Refuses unless the data can be set aside, and the server then stays in the same directory. */
+int host_check_movable(struct host *h) CP_MUST_CHECK;
 /* Whether the settings say where the other members reach this one. */
 bool host_has_address(const struct host *h);
 /* Adds how a host gets an address. */

@@ -3,6 +3,7 @@
 #include "service/variables.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #define CATCH_UP_LIMIT_S 600
@@ -14,9 +15,10 @@ struct joining {
     struct buf line; /* for the file of variables */
 };
 
-static int refuse_started(struct host *h, struct span url)
+/* The advice has the id, because the name in the settings may be that of another member. */
+static int refuse_started(struct host *h, struct span url, uint64_t id)
 {
-    const char *name = h->options.name;
+    struct span own = h->options.advertise_peer.text[0];
 
     HOST_REFUSE(h, "the cluster at %.*s still counts this host as a member with data", (int)url.len,
                 url.ptr);
@@ -24,27 +26,34 @@ static int refuse_started(struct host *h, struct span url)
         host_advise(h, "If its data can be trusted, start it: systemctl enable --now %s",
                     unit_names());
     return host_advise(h,
-                       "To replace it, first run on your computer: copse member remove %s && copse "
-                       "member add %s %s",
-                       name, name, h->options.initial_advertise_peer_urls);
+                       "To replace it, first run on your computer: copse member remove %" PRIx64
+                       " && copse member add %s %.*s",
+                       id, h->options.name, (int)own.len, own.ptr);
 }
 
+/* `member add` takes only one URL, so a member with several needs `member update` afterwards. */
 static int refuse_unknown(struct host *h, const struct remote_members *cluster)
 {
     const char *own = h->options.initial_advertise_peer_urls;
+    struct span first = h->options.advertise_peer.text[0];
 
     for (const struct command_member *m = cluster->m; m < cluster->m + cluster->n; m++) {
         if (m->n_client_urls > 0 || m->n_peer_urls == 0)
             continue;
         HOST_REFUSE(h, "the cluster expects %.*s, but the settings of this host say %s",
                     (int)m->peer_urls[0].len, m->peer_urls[0].ptr, own);
+        if (peers_is_own(h, m->peer_urls[0]))
+            return host_advise(h,
+                               "If the settings are right, first run on your computer: copse "
+                               "member update %" PRIx64 " %s",
+                               m->id, own);
         return host_advise(h,
                            "Is this the right host? Compare with copse service show, and correct "
                            "the settings or undo the addition.");
     }
     HOST_REFUSE(h, "the cluster does not expect %s", own);
-    return host_advise(h, "First run on your computer: copse member add %s %s", h->options.name,
-                       own);
+    return host_advise(h, "First run on your computer: copse member add %s %.*s", h->options.name,
+                       (int)first.len, first.ptr);
 }
 
 static int refuse_without_answer(struct host *h, const struct peers *hosts)
@@ -78,7 +87,7 @@ static int find_cluster(struct joining *j, struct host *h)
         const struct command_member *own = peers_find_own(said[i].remote, h);
 
         if (own != NULL && own->n_client_urls > 0 && (first < 0 || own->id == j->member_id))
-            return refuse_started(h, said[i].from);
+            return refuse_started(h, said[i].from, own->id);
     }
     if (first == ERR_NOT_FOUND)
         return refuse_unknown(h, said[0].remote);
@@ -112,6 +121,19 @@ static int check_listed_addresses(const struct joining *j, struct host *h)
     return rv;
 }
 
+/* Whether the setting join names a host that has answered for the cluster. */
+static bool joins_already(const struct joining *j, const struct host *h)
+{
+    struct peers set = {0};
+
+    peers_add_join(&set, h);
+    for (unsigned i = 0; i < j->hosts.n; i++)
+        if (j->hosts.answers[i].remote.cluster_id == j->cluster->cluster_id &&
+            peers_have(&set, j->hosts.urls[i]))
+            return true;
+    return false;
+}
+
 static int check(struct joining *j, struct host *h, const struct peers *given)
 {
     struct peers members = {0};
@@ -130,26 +152,39 @@ static int check(struct joining *j, struct host *h, const struct peers *given)
     if (rv != 0)
         return rv;
     peers_add_members(&members, j->cluster);
-    return variables_plan_join(h, &members, &j->line);
+    rv = variables_plan_join(h, &members, &j->line);
+    return rv == ERR_STOPPED && joins_already(j, h) ? 0 : rv;
 }
 
 /* Data that already belongs to the expected member is from an interrupted join. It stays, because
- * that member may have voted. */
+ * that member may have voted. But a restore gives the members their old ids again. So if the
+ * cluster expects one of its founders, which have names, data in which that one has started is
+ * older. */
+static bool has_begun(const struct joining *j, const struct host *h)
+{
+    const struct command_member *stored = peers_find_id(&h->data.members, j->member_id);
+
+    if (h->data.member_id != j->member_id || h->data.members.cluster_id != j->cluster->cluster_id)
+        return false;
+    return peers_find_id(j->cluster, j->member_id)->name.len == 0 || stored == NULL ||
+           stored->n_client_urls == 0;
+}
+
 static int join(struct joining *j, struct host *h)
 {
-    bool has_begun = h->data.member_id == j->member_id &&
-                     h->data.members.cluster_id == j->cluster->cluster_id,
-         has_moved;
+    bool has_moved;
     int rv = host_begin_changes(h);
 
+    if (rv == 0 && h->unit.activity != UNIT_STOPPED) /* a waiting server may have joined by now */
+        rv = host_read_data(h);
     if (rv == 0)
         rv = variables_append(h, &j->line);
-    if (rv == 0 && !has_begun)
+    if (rv == 0 && !has_begun(j, h))
         rv = host_set_aside(h, &has_moved);
     if (rv == 0)
         rv = host_start(h);
     if (rv == 0)
-        rv = peers_wait_until_started(h, CATCH_UP_LIMIT_S);
+        rv = peers_wait_until_started(h, 1, CATCH_UP_LIMIT_S);
     if (rv == -ETIMEDOUT)
         return HOST_REFUSE(h, "%s has not caught up yet, but goes on by itself: see copse status",
                            h->options.name);
@@ -167,6 +202,8 @@ int service_join(struct host *h, const struct opts *o)
 
     if (rv == 0)
         rv = host_check_startable(h);
+    if (rv == 0)
+        rv = host_check_movable(h);
     if (rv == 0 && !host_has_address(h)) {
         HOST_REFUSE(h, "the settings of this host have no address");
         rv = host_advise_address(h);

@@ -52,6 +52,8 @@ static int on_record(void *reading, const struct wal_place *place CP_UNUSED,
 
 static void sum_up(struct member_data *d, const struct reading *r, const struct wal_info *info)
 {
+    d->member_id = info->member_id;
+    d->members.cluster_id = info->cluster_id;
     d->last_index = log_after_snapshot_last(&r->log.end);
     if (d->last_index == 0)
         return;
@@ -59,7 +61,6 @@ static void sum_up(struct member_data *d, const struct reading *r, const struct 
     size_t n = (size_t)(d->last_index - r->log.end.base_index);
 
     d->state = DATA_INTACT;
-    d->member_id = info->member_id;
     d->last_term = n > 0 ? r->log.entries[n - 1].term : r->log.end.base_term;
     known_members_foresee(&r->members, r->log.entries, n, &d->table);
     member_data_list(&d->table, &d->members);

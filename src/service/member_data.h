@@ -1,5 +1,5 @@
-/* What a data directory says about its member. Reading it changes nothing, needs little memory, and
- * works beside a running server. */
+/* What a data directory says about its member. Reading it changes nothing, and works beside a
+ * running server. */
 #pragma once
 
 #include "cluster/membership/member_table.h"
@@ -15,7 +15,7 @@ struct member_data {
     enum data_state state;
     struct err damage;
     bool is_in_use; /* a process has its lock */
-    /* The rest is zero unless the data is intact. */
+    /* The rest is zero unless the data is intact, but a log without any entry has its two ids. */
     uint64_t member_id, last_term, last_index;
     struct remote_members members; /* as of the last entry, committed or not */
     struct member_table table;     /* which `members` points into */

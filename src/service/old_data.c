@@ -44,6 +44,27 @@ static int check_writable(const char *dir, struct err *e)
     return e->code;
 }
 
+/* A mount would move with the old data, and the next boot would put it over the new. */
+static int check_no_mounts(const char *data_dir, struct err *e)
+{
+    static const char *const names[] = {"member", "member/wal", "member/snap"};
+    struct stat top, st;
+    int rv = 0;
+
+    for (size_t i = 0; rv == 0 && i < CP_COUNT(names); i++) {
+        char *path = datadir_join(data_dir, names[i]);
+
+        if (stat(data_dir, &top) == 0 && lstat(path, &st) == 0 && S_ISDIR(st.st_mode) &&
+            st.st_dev != top.st_dev)
+            rv = err_set(e, ERR_FOREIGN,
+                         "%s is a mount point, so it cannot be set aside. Mount that disk "
+                         "elsewhere, and use it through data-dir or wal-dir",
+                         path);
+        mem_free(path);
+    }
+    return rv;
+}
+
 int old_data_check(const char *data_dir, const char *wal_dir, struct err *e)
 {
     char *member = datadir_join(data_dir, "member"), *link = datadir_join(member, "wal");
@@ -56,6 +77,8 @@ int old_data_check(const char *data_dir, const char *wal_dir, struct err *e)
         rv = err_set(e, ERR_FOREIGN,
                      "%s is a link. Set data-dir to the directory that really holds the data",
                      member);
+    if (rv == 0)
+        rv = check_no_mounts(data_dir, e);
     if (rv == 0 && has_type(link, S_IFLNK) && stat(link, &linked) == 0 &&
         (wal_dir == NULL || stat(wal_dir, &set) != 0 || set.st_dev != linked.st_dev ||
          set.st_ino != linked.st_ino))

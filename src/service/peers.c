@@ -51,6 +51,12 @@ void peers_add_other_members(struct peers *p, const struct host *h,
             peers_add_other(p, h, m->peer_urls[0]);
 }
 
+void peers_add_join(struct peers *p, const struct host *h)
+{
+    for (unsigned i = 0; i < h->options.join_peers.n; i++)
+        peers_add_other(p, h, h->options.join_peers.text[i]);
+}
+
 void peers_print(const struct peers *p, struct buf *out)
 {
     for (unsigned i = 0; i < p->n; i++) {
@@ -103,7 +109,8 @@ int peers_refuse_unclear(const struct peers *p, unsigned i, struct host *h)
     HOST_REFUSE(h, "a server responds at %.*s, but cannot be asked: %s", (int)p->urls[i].len,
                 p->urls[i].ptr, p->answers[i].err.text);
     return host_advise(h,
-                       "Has this host the same TLS settings as that one, and a valid certificate?");
+                       "Has this host the same TLS settings as that one, and a valid certificate? "
+                       "If that member is to be stopped, run there: copse service disable");
 }
 
 void peers_fini(struct peers *p)
@@ -125,8 +132,25 @@ const struct command_member *peers_find_own(const struct remote_members *members
     return NULL;
 }
 
+const struct command_member *peers_find_id(const struct remote_members *members, uint64_t id)
+{
+    for (const struct command_member *m = members->m; m < members->m + members->n; m++)
+        if (m->id == id)
+            return m;
+    return NULL;
+}
+
+static unsigned count_started(const struct remote_members *members)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < members->n; i++)
+        n += members->m[i].n_client_urls > 0;
+    return n;
+}
+
 /* Behind address translation, a host may not reach itself at the URL that it advertises. */
-int peers_wait_until_started(struct host *h, unsigned limit_s)
+int peers_wait_until_started(struct host *h, unsigned n_members, unsigned limit_s)
 {
     const struct span urls[] = {h->options.advertise_peer.text[0], h->options.listen_peer.text[0]};
     const struct founder self = {.n_peer_urls = CP_COUNT(urls), .peer_urls = urls};
@@ -136,7 +160,8 @@ int peers_wait_until_started(struct host *h, unsigned limit_s)
 
     while ((rv = ask(h, &self, 1, answer)) == 0) {
         const struct command_member *own = peers_find_own(&answer->remote, h);
-        bool has_started = own != NULL && own->n_client_urls > 0;
+        bool has_started =
+            own != NULL && own->n_client_urls > 0 && count_started(&answer->remote) >= n_members;
 
         remote_members_fini(&answer->remote);
         if (has_started)

@@ -20,6 +20,8 @@ void peers_add_other(struct peers *p, const struct host *h, struct span url);
 void peers_add_members(struct peers *p, const struct remote_members *members);
 void peers_add_other_members(struct peers *p, const struct host *h,
                              const struct remote_members *members);
+/* Adds the other members in the setting join. */
+void peers_add_join(struct peers *p, const struct host *h);
 bool peers_have(const struct peers *p, struct span url);
 bool peers_is_own(const struct host *h, struct span url);
 /* Appends the URLs, with commas between them. */
@@ -37,6 +39,8 @@ void peers_fini(struct peers *p);
 /* Returns the member that has exactly the peer URLs of this host's settings, or NULL. */
 const struct command_member *peers_find_own(const struct remote_members *members,
                                             const struct host *h);
-/* After host_start: waits until the server has told its cluster that it has started, and has
- * applied that itself. It then has a leader and all data. -ETIMEDOUT after LIMIT_S. */
-int peers_wait_until_started(struct host *h, unsigned limit_s) CP_MUST_CHECK;
+/* Returns NULL if there is no such member. */
+const struct command_member *peers_find_id(const struct remote_members *members, uint64_t id);
+/* After host_start: waits until the server knows that N_MEMBERS have told the cluster of their
+ * start, itself among them. It then has a leader and all data. -ETIMEDOUT after LIMIT_S. */
+int peers_wait_until_started(struct host *h, unsigned n_members, unsigned limit_s) CP_MUST_CHECK;

@@ -21,10 +21,13 @@
 #define DRAFT          "old-unfinished-restore"
 #define WALK_FDS       8
 #define LEADER_LIMIT_S 60
+#define OTHERS_LIMIT_S 20 /* after there is a leader */
 
 struct restoring {
     struct source source;
     struct copy_contents backup;
+    struct remote_members *saved; /* owned: the members of the backup, until the draft is written */
+    struct initial_cluster founders; /* of the setting initial-cluster, if that can be read */
     struct initial_cluster members;
     const struct founder *self;
     unsigned n_restored;     /* members that run with this backup, and this one */
@@ -54,15 +57,15 @@ static int read_backup(struct restoring *r, struct host *h, const struct opts *o
 
 static int choose_members(struct restoring *r, struct host *h, const struct opts *o)
 {
-    struct remote_members *saved = mem_alloc(sizeof(*saved));
+    struct err unused;
 
-    member_data_list(r->backup.members, saved);
-
-    int rv =
-        restored_members_choose(h, opts_text(o, "initial-cluster"), saved, &r->members, &r->self);
-
-    mem_free(saved);
-    return rv;
+    r->saved = mem_alloc(sizeof(*r->saved));
+    member_data_list(r->backup.members, r->saved);
+    if (initial_cluster_parse(&r->founders, h->options.initial_cluster, SPAN(""), "initial-cluster",
+                              &unused) != 0)
+        r->founders.n = 0;
+    return restored_members_choose(h, opts_text(o, "initial-cluster"), r->saved, r->founders.n,
+                                   &r->members, &r->self);
 }
 
 static bool lists_one_of(const struct remote_members *cluster, const struct peers *members)
@@ -92,9 +95,11 @@ static int check_others(struct restoring *r, struct host *h, const struct peers 
 
     for (unsigned i = 0; i < members->n; i++)
         peers_add_other(&others, h, members->urls[i]);
-    for (unsigned i = 0; i < h->options.join_peers.n; i++)
-        peers_add_other(&others, h, h->options.join_peers.text[i]);
+    peers_add_join(&others, h);
     peers_add_other_members(&others, h, &h->data.members);
+    for (unsigned i = 0; i < r->founders.n; i++)
+        peers_add_other(&others, h, r->founders.founders[i].peer_urls[0]);
+    peers_add_other_members(&others, h, r->saved);
 
     int rv = peers_ask(&others, h);
 
@@ -128,6 +133,8 @@ static int check(struct restoring *r, struct host *h, const struct opts *o)
 
     if (rv == 0)
         rv = host_check_startable(h);
+    if (rv == 0)
+        rv = host_check_movable(h);
     if (rv == 0)
         rv = read_backup(r, h, o);
     if (rv == 0)
@@ -179,6 +186,7 @@ static int write_draft(struct restoring *r, struct host *h)
         (rv = source_copy(&r->source, conf, r->draft, r->wal_draft, &info, &h->err)) != 0)
         (void)remove_drafts(r, NULL); /* the next attempt removes what stays */
     service_user_leave(&h->user);
+    mem_trim(); /* the server needs that memory while we wait for it */
     if (rv == -ENOSPC || rv == -EDQUOT)
         host_advise(h, "The disk must hold the new data beside the old. Make room, for example by "
                        "moving earlier directories old-* to another disk.");
@@ -230,13 +238,18 @@ static int wait_for_leader(const struct restoring *r, struct host *h)
         return 0;
     }
 
-    int rv = peers_wait_until_started(h, LEADER_LIMIT_S);
+    int rv = peers_wait_until_started(h, 1, LEADER_LIMIT_S);
 
     if (rv == -ETIMEDOUT)
         return HOST_REFUSE(h,
                            "%s has no leader. Do all members have the same backup? See copse "
                            "status",
                            h->options.name);
+    if (rv == 0)
+        rv = peers_wait_until_started(h, r->n_restored, OTHERS_LIMIT_S);
+    if (rv == -ETIMEDOUT)
+        return HOST_REFUSE(h, "the cluster takes writes, but a member that runs is not part of it. "
+                              "Do all members have the same backup? See copse status");
     if (rv == 0)
         printf("The cluster takes writes, and %u of %u members are restored.\n", r->n_restored,
                r->members.n);
@@ -279,6 +292,8 @@ int service_restore(struct host *h, const struct opts *o)
     if (rv == 0)
         rv = restore(&r, h);
     source_end(&r.source);
+    mem_free(r.saved);
+    initial_cluster_fini(&r.founders);
     initial_cluster_fini(&r.members);
     buf_fini(&r.line);
     mem_free(r.draft);

@@ -63,15 +63,6 @@ static void add_join(struct buf *list, const struct host *h, const struct remote
     }
 }
 
-/* Whether each member of A has an address that B has too. */
-static bool is_within(const struct remote_members *a, const struct remote_members *b)
-{
-    for (const struct command_member *m = a->m; m < a->m + a->n; m++)
-        if (counts(m) && find_address(b, m->peer_urls[0]) == NULL)
-            return false;
-    return true;
-}
-
 static unsigned count_members(const struct remote_members *members)
 {
     unsigned n = 0;
@@ -81,6 +72,26 @@ static unsigned count_members(const struct remote_members *members)
     return n;
 }
 
+/* In a cluster the scheme counts too, because TLS may have been enabled since the backup. */
+static bool has_url(const struct remote_members *members, struct span url)
+{
+    const struct command_member *m = find_address(members, url);
+
+    for (unsigned i = 0; m != NULL && i < m->n_peer_urls; i++)
+        if (count_members(members) == 1 || initial_cluster_same_urls(&m->peer_urls[i], 1, &url, 1))
+            return true;
+    return false;
+}
+
+/* Whether each member of A has a URL that B has too. */
+static bool is_within(const struct remote_members *a, const struct remote_members *b)
+{
+    for (const struct command_member *m = a->m; m < a->m + a->n; m++)
+        if (counts(m) && !has_url(b, m->peer_urls[0]))
+            return false;
+    return true;
+}
+
 /* A `join` without this member names only some hosts to ask, and may lack others. */
 static bool fits_join(const struct host *h, const struct remote_members *saved)
 {
@@ -88,7 +99,7 @@ static bool fits_join(const struct host *h, const struct remote_members *saved)
     bool is_whole = false;
 
     for (const struct span *url = join->text; url < join->text + join->n; url++) {
-        if (find_address(saved, *url) == NULL)
+        if (!has_url(saved, *url))
             return false;
         is_whole = is_whole || peers_is_own(h, *url);
     }
@@ -104,22 +115,30 @@ static void advise_list(struct host *h, const char *whose, const struct buf *lis
     buf_fini(&word);
 }
 
-/* Intact data is newer than `join`, which is not kept up to date. */
-static int check_unchanged(struct host *h, const struct remote_members *saved)
+/* Intact data is newer than `join`, which is not kept up to date. `initial-cluster` is older
+ * still, so it counts only against the backup of a single server, with which each host would start
+ * a cluster of its own. */
+static int check_unchanged(struct host *h, const struct remote_members *saved, unsigned n_founders)
 {
     const struct remote_members *stored = &h->data.members;
     bool has_data = h->data.state == DATA_INTACT;
+    bool would_split = n_founders > 1 && count_members(saved) == 1;
     struct buf theirs = {0}, ours = {0};
 
-    if (has_data ? is_within(saved, stored) && is_within(stored, saved) : fits_join(h, saved))
+    if (has_data ? is_within(saved, stored) && is_within(stored, saved)
+                 : !would_split && fits_join(h, saved))
         return 0;
     add_members(&theirs, saved);
     if (has_data)
         add_members(&ours, stored);
+    else if (would_split)
+        buf_span(&ours, span_of(h->options.initial_cluster));
     else
         add_join(&ours, h, saved);
     HOST_REFUSE(h, "the backup has other members than this host's %s",
-                has_data ? "data" : "setting join");
+                has_data      ? "data"
+                : would_split ? "setting initial-cluster"
+                              : "setting join");
     host_advise(h, "If it is the right backup, give the members that the cluster is to have, the "
                    "same on each host.");
     advise_list(h, "The backup has", &theirs);
@@ -140,12 +159,13 @@ static bool is_own_single(const struct host *h, const struct remote_members *sav
 }
 
 /* The copy of a data directory names no members. */
-static int list_members(struct host *h, const struct remote_members *saved, struct buf *list)
+static int list_members(struct host *h, const struct remote_members *saved, unsigned n_founders,
+                        struct buf *list)
 {
     struct buf stored = {0};
 
     if (count_members(saved) > 0) {
-        int rv = check_unchanged(h, saved);
+        int rv = check_unchanged(h, saved, n_founders);
 
         if (is_own_single(h, saved))
             bootstrap_alone(&h->options, list);
@@ -155,6 +175,8 @@ static int list_members(struct host *h, const struct remote_members *saved, stru
     }
     if (h->data.state == DATA_INTACT && h->data.members.n > 1)
         add_members(&stored, &h->data.members);
+    else if (h->data.state != DATA_INTACT && n_founders > 1)
+        buf_span(&stored, span_of(h->options.initial_cluster));
     else
         add_join(&stored, h, saved);
     HOST_REFUSE(h, "the backup does not name its members");
@@ -187,7 +209,8 @@ static int find_self(struct host *h, const struct initial_cluster *all, struct b
 }
 
 int restored_members_choose(struct host *h, const char *given, const struct remote_members *saved,
-                            struct initial_cluster *out, const struct founder **self)
+                            unsigned n_founders, struct initial_cluster *out,
+                            const struct founder **self)
 {
     struct buf list = {0};
     int rv = 0;
@@ -196,7 +219,7 @@ int restored_members_choose(struct host *h, const char *given, const struct remo
     if (given[0] != '\0')
         buf_span(&list, span_of(given));
     else
-        rv = list_members(h, saved, &list);
+        rv = list_members(h, saved, n_founders, &list);
     if (rv == 0)
         rv = initial_cluster_parse(out, buf_cstr(&list), TOKEN, "initial-cluster", &h->err);
     if (rv == 0)

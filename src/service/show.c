@@ -68,6 +68,8 @@ int service_set_aside(struct host *h, const struct opts *o CP_UNUSED)
     int rv = host_read_stopped(h);
 
     if (rv == 0)
+        rv = host_check_movable(h);
+    if (rv == 0)
         rv = host_begin_changes(h);
     if (rv == 0)
         rv = host_set_aside(h, &has_moved);

@@ -64,7 +64,8 @@ static int plan(struct host *h, struct buf *line,
     if (is_needed && rv == 0 && !has_effect(&tried, members))
         rv = err_set(&h->err, ERR_STOPPED,
                      "%s would have no effect in " VARIABLES_FILE
-                     ", because a flag or a drop-in wins over it: see systemctl cat copse",
+                     ", because a flag or a drop-in wins over it (see systemctl cat copse), or "
+                     "that file ends in an open quote or a backslash",
                      buf_cstr(line));
     if (!is_needed || rv != 0)
         buf_clear(line);
@@ -137,10 +138,10 @@ int variables_only_warn(struct host *h, int rv)
 {
     if (rv != ERR_STOPPED)
         return rv;
-    fprintf(stderr,
-            "Warning: %s. Without that setting, this server could found a new, empty cluster if it "
-            "loses its data.\n",
-            h->err.text);
+    fprintf(stderr, "Warning: %s.%s\n", h->err.text,
+            needs_data(&h->options, NULL) ? ""
+                                          : " Without that setting, this server could found a new, "
+                                            "empty cluster if it loses its data.");
     return 0;
 }
 

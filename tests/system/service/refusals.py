@@ -179,6 +179,70 @@ def test_settings_and_directories(site):
     host.refuses("set-aside", "systemd cannot run copse with the settings of copse.service")
 
 
+def test_a_running_server_whose_files_are_gone(site):
+    """Its memory has the only copy of the keys."""
+    host = site.server()
+    backup = host.back_up()
+    shutil.rmtree(host.data / "member")
+    for words in changing(backup):
+        host.refuses(words, "the member m1 runs on this host", "copse backup")
+
+
+def test_settings_that_name_another_directory(site):
+    """The server stays in the package's directory only while that has data."""
+    host = site.server()
+    backup = host.back_up()
+    host.disable()
+    host.set("ETCD_DATA_DIR=/var/lib/other")
+    for words in "set-aside", "join 10.0.0.250", "restore %s" % backup:
+        text = host.refuses(words, "/var/lib/other")
+    host.set(re.search(r"COPSE_DATA_DIR=\S+", text)[0])
+    assert "The old data is in /var/lib/copse/old-" in host.must("copse service restore %s" % backup)
+
+
+def test_a_mount_inside_the_data(site):
+    """The next boot would mount the old files over the new ones."""
+    host = site.host()
+    for path in "member", "member/wal", "member/snap":
+        host.must("mkdir -p /var/lib/copse/{0} && mount -t tmpfs tmpfs /var/lib/copse/{0}".format(path))
+        host.refuses("set-aside", "/var/lib/copse/%s is a mount point" % path)
+        host.must("umount /var/lib/copse/" + path)
+
+
+def test_a_wiped_member_does_not_restore_a_cluster_of_its_own(site):
+    single = site.host(has_address=False)
+    single.start()
+    early = site.lan.top / ("early-" + single.address)
+    single.must("until copse set /k early; do sleep 0.1; done; copse backup %s; systemctl stop copse" % early)
+    m1, m2 = hosts = site.cluster(2)
+    backup = m1.back_up()
+    m2.disable()
+    shutil.rmtree(m2.data / "member")
+    m2.refuses("restore %s" % early, "other members than this host's setting initial-cluster", listed(hosts))
+    alone = " --initial-cluster " + listed([m2])
+    m2.refuses("restore %s" % early + alone, "a server with other data or members runs at " + m1.peer_url)
+    m2.variables.write_text("COPSE_NAME=m2\nCOPSE_ADDRESS=%s\n" % m2.address)
+    m2.refuses("restore %s" % backup + alone, "a server with other data or members runs at " + m1.peer_url)
+
+
+def test_settings_without_a_peer_url(site):
+    """etcd needs its initial-* settings only for the first start, so people delete them."""
+    m1, m2 = hosts = site.cluster(2)
+    for host in hosts:
+        host.disable()
+    m1.variables.write_text("ETCD_NAME=m1\nETCD_LISTEN_PEER_URLS=%s\n" % m1.peer_url)
+    m1.refuses("continue-alone --without " + m1.address, "this host is m1 at " + m1.peer_url)
+    assert m1.must("copse service continue-alone --without " + m2.address).endswith("copse service join %s\n" % m1.peer_url)
+
+
+def test_the_advice_removes_no_other_member(site):
+    m1, m2 = site.cluster(2)
+    own_id = re.search(r"^(\w+): name=m2", m1.until("member list"), re.M)[1]
+    m2.disable()
+    m2.set("COPSE_NAME=m1")
+    m2.refuses("join " + m1.address, "copse member remove %s " % own_id)
+
+
 def test_a_full_disk_changes_nothing(site):
     host = site.server()
     backup = host.back_up()

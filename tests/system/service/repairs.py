@@ -109,6 +109,79 @@ def test_a_restore_with_other_members(site):
     assert hosts[1].until("-u root:secret get --quorum /k") == "first\n"
 
 
+def test_a_member_with_the_old_data_joins_a_restored_cluster(site):
+    """Its old data has the very ids that the restored cluster expects."""
+    m1, m2, m3 = hosts = site.cluster()
+    backup = m1.back_up()
+    m3.until("set /k second")
+    for host in hosts:
+        host.disable()
+    for host in m1, m2:
+        host.must("copse service restore %s" % backup)
+    m3.must("copse service join " + m1.address)
+    assert m3.client("get /k").stdout == "first\n" and old_data(m3) == ["second"]
+
+
+def test_a_member_with_another_backup_is_not_counted(site):
+    m1, m2, m3 = hosts = site.cluster()
+    other = m1.back_up()
+    m1.until("set /k second")
+    backup = m1.back_up()
+    for host in hosts:
+        host.disable()
+    m1.must("copse service restore %s" % other)
+    m2.must("copse service restore %s >/run/said & until grep 'runs with' /run/said; do kill -0 $! || exit; sleep 0.1; done; kill $!" % backup)
+    done = m3.sh("copse service restore %s" % backup)
+    assert done.returncode == 1 and "3 of 3" not in done.stdout and "the same backup?" in done.stderr, done
+
+
+def test_peer_tls_was_enabled_after_the_backup(site):
+    m1, m2 = hosts = site.cluster(2)
+    backup = m1.back_up()
+    for host in hosts:
+        host.disable()
+        shutil.rmtree(host.data / "member")
+        host.peer_url = host.peer_url.replace("http", "https")
+        host.set("COPSE_PEER_AUTO_TLS=true", "COPSE_JOIN=" + addresses(hosts), "COPSE_LISTEN_PEER_URLS=" + host.peer_url,
+                 "COPSE_INITIAL_ADVERTISE_PEER_URLS=" + host.peer_url)
+    for _ in "the setting join", "the data":
+        for host in hosts:
+            option = re.search(r"This host has:\n(.*)", host.refuses("restore %s" % backup))[1]
+            host.must("copse service restore %s %s" % (backup, option))
+        wait_until_whole(hosts)
+        for host in hosts:
+            host.disable()
+
+
+def test_a_server_that_logs_to_standard_output_continues_alone(site):
+    m1, m2 = hosts = site.cluster(2)
+    for host in hosts:
+        host.disable()
+    m1.set("COPSE_LOG_OUTPUTS=stdout")
+    assert 'Removed the member "m2"' in m1.must("copse service continue-alone --without " + m2.address)
+
+
+def test_a_flag_that_already_joins_the_cluster_is_enough(site):
+    m1, m2 = site.server(), site.host("m2")
+    m2.drop_in("ExecStart=", "ExecStart=%s/bin/copse serve --join %s" % (site.lan.top, m1.address))
+    m1.until("member add m2 " + m2.peer_url)
+    assert m2.must("copse service join " + m1.address) == "m2 has joined, and has all data.\n"
+    for host in m1, m2:
+        host.disable()
+    done = m2.sh("copse service continue-alone --without " + m1.address)
+    assert done.returncode == 0 and "could found" not in done.stderr, done
+
+
+def test_the_advice_lets_a_member_with_two_peer_urls_join(site):
+    m1, m2 = site.server(), site.host("m2")
+    urls = "%s,http://%s:7001" % (m2.peer_url, m2.address)
+    m2.set("COPSE_LISTEN_PEER_URLS=" + urls, "COPSE_INITIAL_ADVERTISE_PEER_URLS=" + urls)
+    for verb in "add", "update":
+        done = m1.client(re.search(r"copse (member %s .*)" % verb, m2.refuses("join " + m1.address))[1])
+        assert done.returncode == 0, done
+    m2.must("copse service join " + m1.address)
+
+
 def test_a_single_server_never_starts_empty_after_a_restore(site):
     """It began without an address, so its backups have the default peer URL."""
     host = site.host(has_address=False)
