@@ -257,34 +257,44 @@ static int check_pairs(const struct tree_input *in, struct buf *why)
     return 0;
 }
 
-static bool has_key_below(const struct tree_input *in, struct span dir)
+/* Returns the position of the first entry that does not sort before KEY. */
+static size_t first_from(const struct tree_input *in, struct span key)
 {
-    for (size_t i = 0; i < in->count; i++) {
-        if (key_path_is_below(tree_entry_key(&in->entries[i]), dir))
-            return true;
+    size_t low = 0, high = in->count;
+
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+
+        if (key_path_order(tree_entry_key(&in->entries[middle]), key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    return false;
+    return low;
 }
 
-static bool is_in_exported(const struct tree_input *in, struct span key)
-{
-    for (size_t i = 0; i < in->exported_count; i++) {
-        if (key_path_is_within(key, in->exported[i]))
-            return true;
-    }
-    return false;
-}
-
+/* The input may join thousands of exports, so each directory visits only its own keys. */
 static void find_signs_of_renaming(struct tree_input *in)
 {
-    for (size_t i = 0; i < in->exported_count && in->vacant_dir.len == 0; i++) {
-        if (!has_key_below(in, in->exported[i]))
-            in->vacant_dir = in->exported[i];
+    bool *is_inside = mem_zalloc((in->count + 1) * sizeof(*is_inside));
+
+    for (size_t d = 0; d < in->exported_count; d++) {
+        struct span dir = in->exported[d];
+        bool is_vacant = true;
+
+        for (size_t i = first_from(in, dir);
+             i < in->count && key_path_is_within(tree_entry_key(&in->entries[i]), dir); i++) {
+            is_inside[i] = true;
+            is_vacant = is_vacant && span_eq(tree_entry_key(&in->entries[i]), dir);
+        }
+        if (is_vacant && in->vacant_dir.len == 0)
+            in->vacant_dir = dir;
     }
     for (size_t i = 0; i < in->count && in->outside_key.len == 0; i++) {
-        if (!is_in_exported(in, tree_entry_key(&in->entries[i])))
+        if (!is_inside[i])
             in->outside_key = tree_entry_key(&in->entries[i]);
     }
+    mem_free(is_inside);
 }
 
 /* Sets dir_expires_ns of all entries, and drops those that have expired. */

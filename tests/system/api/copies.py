@@ -324,6 +324,22 @@ def test_renamed_keys_do_not_empty_their_source():
             assert client(m, "import", "--delete", text=text)[1] == "" and m.get(top + "/host") is None
 
 
+def test_many_joined_exports_are_checked_quickly():
+    """The check for renamed keys must not compare each key with each exported directory."""
+    def processor_s(text):
+        with tempfile.TemporaryFile("w+") as file:
+            file.write(text)
+            file.seek(0)
+            with subprocess.Popen([COPSE, "import", "--delete"], stdin=file, stderr=subprocess.PIPE, text=True) as p:
+                assert "would empty /gone:" in p.stderr.read()
+                usage = os.wait4(p.pid, 0)[2]
+        return usage.ru_utime + usage.ru_stime
+
+    keys = "".join('{"key":"/d%05d/k","value":""}\n' % i for i in range(20000)) + '{"key":"/outside","value":""}\n'
+    ends, gone = "".join('{"exported":"/d%05d"}\n' % i for i in range(20000)), '{"exported":"/gone"}\n'
+    assert processor_s(keys + ends + gone) < 10 * processor_s(keys + gone) + 0.5
+
+
 def test_delete_stays_within():
     """Only what a complete listing shows to be gone is deleted, and nothing that somebody has just written."""
     with Member() as a, Member() as b:
