@@ -130,9 +130,15 @@ static int read_source(struct copy *c)
     leased_keys_fini(&c->state.leased);
     if (rc == 0)
         rc = leased_keys_fetch(client, &c->state.leased, &c->fail);
-    if (rc == 0 && c->state.leased.lacks_route)
-        rc = reply_too_old("cannot list its locks", &c->fail);
-    return rc;
+    if (rc != 0 || !c->state.leased.lacks_route)
+        return rc;
+    /* etcd was refused before, and every release has this route. */
+    fail_clear(&c->fail);
+    buf_lit(&c->fail.text, "the server cannot list its locks: /v2/leases is not found");
+    buf_lit(&c->plan.advice, "If a proxy or web server is in between, let it pass /v2/leases and "
+                             "/v2/txn. Otherwise upgrade the server.\n");
+    c->fail.cause = FAIL_TOO_OLD;
+    return -ENOTSUP;
 }
 
 /* ---- writing ---- */
@@ -197,10 +203,11 @@ static int send_plan(struct copy *c)
 /* Returns -EAGAIN if the source has changed meanwhile, and ERR_USAGE if it cannot be copied. */
 static int attempt(struct copy *c)
 {
-    int rc = read_source(c);
-
     copy_plan_fini(&c->plan);
     c->plan = (struct copy_plan){0};
+
+    int rc = read_source(c);
+
     if (rc != 0)
         return rc;
     if (key_path_is_below(c->order.source, c->order.target))

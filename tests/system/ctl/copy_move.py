@@ -289,7 +289,8 @@ def test_other_servers_are_refused():
         request.reply(response.status, response.body, ("ETag", '"4"'), ("X-Etcd-Index", "4"))
     with Member() as m, Mock(without_leases) as gateway:
         m.put("/a/x")
-        assert "cannot list its locks" in refusal(m, "--endpoints", gateway.url, "mv", "/a", "/b", status=4)
+        said = refusal(m, "--endpoints", gateway.url, "mv", "/a", "/b", status=4)
+        assert "cannot list its locks" in said and "let it pass /v2/leases" in said and "etcd" not in said
     if not Etcd.program:
         raise Skipped("no etcd")
     with Etcd() as etcd:
