@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/json/jsonw.h"
+#include "base/proto/url.h"
 #include "base/proto/v2.h"
 #include "cli/copy/commands.h"
 #include "cli/copy/copy_plan.h"
@@ -173,6 +174,23 @@ static int judge_mismatch(struct copy *c)
     return ERR_NET;
 }
 
+/* The server names only the first key that the user may not write, but the advice must cover the
+ * whole target, or it would take one grant for each key. */
+static void widen_missing_permission(struct copy *c)
+{
+    struct buf *lacks = &c->session->client.lacks, key = {0};
+    struct span escaped = buf_as_span(lacks), bad;
+
+    if (span_eq(span_cut(&escaped, ' '), SPAN("write")) &&
+        url_unescape(&key, escaped, URL_PATH, &bad) &&
+        key_path_is_below(buf_as_span(&key), c->order.target)) {
+        buf_clear(lacks);
+        buf_lit(lacks, "write ");
+        url_escape_path(lacks, c->order.target);
+    }
+    buf_fini(&key);
+}
+
 static int post(struct copy *c)
 {
     struct http_reply reply = {0};
@@ -196,6 +214,7 @@ static int send_plan(struct copy *c)
         return rc;
     if (c->fail.code == V2_TEST_FAILED && !fence_is_lost(&c->fail))
         return judge_mismatch(c);
+    widen_missing_permission(c);
     c->may_be_written = fail_may_have_changed(&c->fail);
     return ERR_NET;
 }

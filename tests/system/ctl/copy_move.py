@@ -2,6 +2,7 @@
 # suites: quick address
 """cp and mv: what arrives, what is refused, and what happens beside other writers, lost responses and crashes."""
 import json
+import shlex
 import subprocess
 import sys
 from urllib.parse import quote
@@ -281,6 +282,17 @@ def test_accounts_tls_and_proxy():
         p.ctl(*through, "ci:cipw", "mv", "--replace", "/a", "/b")
         p.ctl(*through, "ci:cipw", "mv", "/motd", "/news")
         assert (tree(m, "/b"), tree(m, "/a"), m.ask("GET", "/v2/keys/news?raw").body) == (wanted, None, b"\xff")
+
+
+def test_the_advised_grant_covers_the_whole_target():
+    with Member() as m:
+        for name in "/a/x", "/a/y":
+            m.put(name)
+        m.enable_accounts(ann=(["/*"], ["/other"]))
+        words = ["-u", "ann:annpw", "cp", "-r", "/a", "/b 1%"]
+        advice = m.ctl(*words, status=4).stderr.split("run: copse -u root ")[1]
+        m.ctl("-u", "root:rootpw", *shlex.split(advice))
+        m.ctl(*words)
 
 
 def test_other_servers_are_refused():
