@@ -374,7 +374,7 @@ static void change_members(const struct steps *s)
         join(s, &c->after.members[i]);
     if (c->kind != CHANGE_ADD)
         buf_lit(s->out, "\nIf the backup timer ran on a host that is gone, set it up again, as "
-                        "server.md describes.\n");
+                        "backup.md describes.\n");
     update_endpoints(s);
 }
 

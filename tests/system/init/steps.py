@@ -15,7 +15,7 @@ from lib.member import environment
 from lib.procedure import Manual
 
 MANUAL = Manual()
-PAGES = "operate.md", "repair.md", "security.md", "secure-later.md"
+PAGES = "operate.md", "repair.md", "backup.md", "security.md", "secure-later.md"
 HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2], "the new host": [5], "your computer": [None]}
 TRUE = {"after `copse init`", "with three or more members", "if the host still exists", "if the address of `m1` is new",
         "unless it returns to its old cluster under its old name and address", "for each member"}

@@ -1,4 +1,4 @@
-"""The procedures of doc/repair.md, each after its accident."""
+"""The procedures of doc/repair.md, and the restore of a cluster, each after its accident."""
 import re
 
 from system.procedures.operate import give_settings, join_in_turn, reinstall, update_endpoints
@@ -173,9 +173,9 @@ def different_histories(site, steps):
     sh("copse rm /other-history", status=0 if keeps_leader else 4)
 
 
-def restore(site, steps, backup, since=None):
+def restore(site, steps, backup, since=None, options=""):
     """SINCE is the time of the backup, if later writes are lost."""
-    steps.cast(texts={"monday.jsonl": backup}, hosts={"each reinstalled member": []})
+    steps.cast(texts={"monday.jsonl": backup, "service restore": "service restore" + options}, hosts={"each reinstalled member": []})
     steps.type_before(steps.number_of("disable") + 1)
     if since is not None:
         site.announce_loss(since)
@@ -273,7 +273,7 @@ def damaged_files(site, steps):
     with Steps(site, "salvage") as salvage:
         salvage.cast(m1=member)
         salvage.type(status=1)
-    go_on_with(site, "restore", restore, "salvaged.jsonl", since)
+    go_on_with(site, "restore", restore, "salvaged.jsonl", since, " --initial-cluster %s=%s" % (member.name, member.peer_url))
     on(member.host, "rm -rf salvaged")
 
 
