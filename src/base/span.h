@@ -59,7 +59,8 @@ static inline struct span span_cut(struct span *rest, char separator)
 {
     const char *at = rest->len > 0 ? memchr(rest->ptr, separator, rest->len) : NULL;
     struct span part = {rest->ptr, at != NULL ? (size_t)(at - rest->ptr) : rest->len};
-    *rest = span_from(*rest, part.len + (at != NULL));
+    /* In two steps, because GCC 12 warns that the sum of both might overflow. */
+    *rest = span_from(span_from(*rest, part.len), at != NULL);
     return part;
 }
 
