@@ -112,8 +112,8 @@ static int start(struct helper_result *out, struct err *e)
 
     if (rv == 0 && SYSTEMCTL(NULL, e, "start", UNIT) != 0)
         rv = err_set(e, -EIO,
-                     "systemd cannot run copse with the settings of copse.service. Is a directory "
-                     "of the unit missing? See journalctl -n 20 -u " UNIT);
+                     "systemd cannot run copse with the settings of copse.service. Is a file or "
+                     "directory missing? See journalctl -n 20 -u " UNIT);
     return rv == 0 ? read_report(out, e) : rv;
 }
 
