@@ -182,6 +182,6 @@ clean-local:
 	find . -name '*.gcda' -exec rm -f {} +
 	find . -name '*.gcno' -exec rm -f {} +
 	find $(wildcard src tests) -name '*.d' -exec rm -f {} +
-	rm -rf fuzz tests/released
+	rm -rf fuzz tests/released tests/bytecode
 
 .PHONY: compile-again one format format-check lint layers sizes coverage fuzz
