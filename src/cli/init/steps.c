@@ -292,6 +292,7 @@ static void move_member(const struct steps *s)
         if (is_service(s, old) && is_service(s, m)) {
             stop(s, m);
             set_data_aside(s, m);
+            on_host(s, old, "touch " VARIABLES); /* so that it replaces any file of the new host */
             buf_printf(s->out,
                        "  ssh -n %s 'tar -cP /etc/copse " DATA "/member $(readlink " DATA
                        "/member/wal) $(ls -d " VARIABLES " /etc/systemd/system/copse.service.d "
@@ -307,6 +308,8 @@ static void move_member(const struct steps *s)
     copy_files(s, m);
     start(s, m);
     buf_lit(s->out, "  copse status\n");
+    if (is_service(s, m))
+        buf_lit(s->out, "\nIf you use copse.socket, enable that again too.\n");
 }
 
 /* A member that is left out must not run either. */
@@ -348,6 +351,9 @@ static void continue_alone(const struct steps *s)
         ask(s, m);
         buf_lit(s->out, " status\n");
         buf_fini(&others);
+        if (is_service(s, m))
+            buf_lit(s->out, "  # If it still lists other members, disable it again, and run there: "
+                            "copse service continue-alone --without HOSTS\n");
     }
     /* The list may have a new address from an earlier run, of which the cluster knows nothing. */
     update_peer_url(s, m, m);
