@@ -6,7 +6,7 @@
 #include <string.h>
 
 #define SUBCOMMAND_COLUMNS 7 /* for their names, at least */
-#define TITLE "copse serves the etcd v2 API, is its client, and delivers configuration.\n"
+#define TITLE              "copse serves the etcd v2 API, is its client, and delivers configuration.\n"
 
 /* ---- the texts of the tables, which are written for the layout of etcdctl ---- */
 
