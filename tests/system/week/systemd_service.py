@@ -127,14 +127,14 @@ def the_socket_comes_back():
 
 
 def planted_links_get_nothing_of_root():
-    on("m1", "install -d -m 700 /root/precious && echo kept >/root/precious/file")
-    plant = "setpriv --reuid copse --regid copse --clear-groups ln -s /root/precious /var/lib/copse/"
+    on("m1", "install -d -m 700 /opt/shut /opt/shut/precious && echo kept >/opt/shut/precious/file")
+    plant = "setpriv --reuid copse --regid copse --clear-groups ln -s /opt/shut/precious /var/lib/copse/"
     on("m1", plant + "old-unfinished-restore && copse service restore backup.jsonl && copse service disable")
     on("m1", "copse service set-aside && %sold-20200101-000000.part && ! copse service restore backup.jsonl" % plant)
     on("m1", "rm /var/lib/copse/old-20200101-000000.part && " + plant + "member")
     refuses("m1", "restore backup.jsonl", "is a link")
     on("m1", "rm /var/lib/copse/member && copse service restore backup.jsonl && copse service disable")
-    assert on("m1", "find /var/lib/copse ! -user copse; find /root/precious -user root") == "/root/precious\n/root/precious/file\n"
+    assert on("m1", "find /var/lib/copse ! -user copse; find /opt/shut/precious -user root") == "/opt/shut/precious\n/opt/shut/precious/file\n"
 
 
 def a_failed_start_is_reported():
@@ -164,10 +164,10 @@ def another_program_or_a_hook_never_runs():
     for program in "/opt/old/bin/copse", "/opt/wrapper":
         drop_in("m3", "ExecStart=", "ExecStart=%s serve" % program)
         refuses("m3", "show", "runs %s, which is not this program" % program)
-    drop_in("m3", "ExecStartPre=+/bin/touch /root/hook", "ExecStopPost=+/bin/touch /root/hook", "ExecStart=",
+    drop_in("m3", "ExecStartPre=+/bin/touch /run/hook", "ExecStopPost=+/bin/touch /run/hook", "ExecStart=",
             "ExecStart=/usr/local/bin/copse --name %N-at-%H")
     assert "name: copse-at-m3  # from --name" in on("m3", "copse service show")
-    on("m3", "test ! -e /root/hook && test ! -e /var/lib/copse/member")
+    on("m3", "test ! -e /run/hook && test ! -e /var/lib/copse/member")
 
 
 run_steps([hosts_are_installed, five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
