@@ -60,3 +60,16 @@ void text_quote(struct buf *out, struct span s)
     }
     buf_char(out, '"');
 }
+
+bool text_can_be_shown(struct span text)
+{
+    const unsigned char *bytes = (const unsigned char *)text.ptr;
+
+    for (size_t i = 0; i < text.len; i++) {
+        bool is_c1 = i > 0 && bytes[i - 1] == 0xc2 && bytes[i] < 0xa0;
+
+        if ((bytes[i] < ' ' && bytes[i] != '\t') || bytes[i] == 0x7f || is_c1)
+            return false;
+    }
+    return jsonw_is_utf8(text);
+}

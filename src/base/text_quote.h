@@ -5,3 +5,5 @@
 
 /* Appends `s` in double quotes, as strconv.Quote and %q do. */
 void text_quote(struct buf *out, struct span s);
+/* Whether `text` is UTF-8 and has nothing that controls a terminal, so that it needs no quoting. */
+bool text_can_be_shown(struct span text);

@@ -3,22 +3,9 @@
 #include "base/json/jsonw.h"
 #include "base/text_quote.h"
 
-static bool has_controls(struct span text)
-{
-    const unsigned char *bytes = (const unsigned char *)text.ptr;
-
-    for (size_t i = 0; i < text.len; i++) {
-        bool is_c1 = i > 0 && bytes[i - 1] == 0xc2 && bytes[i] < 0xa0;
-
-        if ((bytes[i] < ' ' && bytes[i] != '\t') || bytes[i] == 0x7f || is_c1)
-            return true;
-    }
-    return false;
-}
-
 void preview_text(struct buf *out, struct span text)
 {
-    if (has_controls(text) || !jsonw_is_utf8(text))
+    if (!text_can_be_shown(text))
         text_quote(out, text);
     else
         buf_span(out, text);

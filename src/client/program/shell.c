@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
-#include "client/common/preview.h"
 #include "client/program/program_job.h"
 
 #include <ctype.h>
@@ -30,15 +29,6 @@ struct quoting {
     const char **starts;
     size_t depth;
 };
-
-static bool is_plain(const char *path)
-{
-    for (const unsigned char *at = (const unsigned char *)path; *at != '\0'; at++) {
-        if (*at < 0x80 && !isalnum(*at) && strchr("/._-+@:,=%", *at) == NULL)
-            return false;
-    }
-    return true;
-}
 
 /* Returns the character that ends the innermost of them, or NUL. */
 static char awaited(const struct quoting *q)
@@ -114,7 +104,7 @@ static void write_script(const char *text, const char *path, struct buf *script)
         if (path == NULL || strncmp(at, "{}", bytes) != 0) {
             bytes = follow_quotes(&q, at, at == text || strchr(" \t\n;&|(", at[-1]) != NULL);
             buf_add(script, at, bytes);
-        } else if (is_plain(path)) {
+        } else if (shell_word_is_plain(span_of(path))) {
             buf_span(script, span_of(path));
         } else {
             const char *name = needs_inner_quotes(&q, text, at) ? QUOTED_VARIABLE : PATH_VARIABLE;
@@ -125,28 +115,6 @@ static void write_script(const char *text, const char *path, struct buf *script)
         at += bytes;
     }
     mem_free(q.starts);
-}
-
-void shell_quote(struct buf *out, struct span word)
-{
-    buf_char(out, '\'');
-    for (size_t i = 0; i < word.len; i++)
-        buf_span(out, word.ptr[i] == '\'' ? SPAN("'\\''") : span_make(word.ptr + i, 1));
-    buf_char(out, '\'');
-}
-
-void shell_word(struct buf *out, struct span word)
-{
-    struct buf shown = {0};
-
-    preview_text(&shown, word);
-    if (!span_eq(buf_as_span(&shown), word))
-        buf_lit(out, "NAME");
-    else if (word.len > 0 && is_plain(buf_cstr(&shown)))
-        buf_span(out, word);
-    else
-        shell_quote(out, word);
-    buf_fini(&shown);
 }
 
 /* ---- running ---- */

@@ -3,6 +3,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/shell_word.h"
 
 #define SHELL_OUTPUT_MAX_MIB 64
 
@@ -22,8 +23,3 @@ struct shell_command {
 
 /* Fails unless the command ends with status 0. -ENOENT: a program is missing (status 127). */
 int shell_run(const struct shell_command *command, struct err *e) CP_MUST_CHECK;
-/* Appends `word` in single quotes, so that sh reads exactly these bytes. */
-void shell_quote(struct buf *out, struct span word);
-/* Appends a word of a command that a message advises, in quotes only if it needs them. A word that
- * a terminal cannot show becomes NAME. */
-void shell_word(struct buf *out, struct span word);
