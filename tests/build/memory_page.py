@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick
-"""doc/memory.md has each threshold of the memory limit, with the value that it has in the source."""
+"""src/base/MEMORY.md has each threshold of the memory limit, with the value that it has in the source."""
 import math
 import os
 import pathlib
@@ -28,7 +28,7 @@ def constants(patterns):
 
 
 def page():
-    return (TOP / "doc/memory.md").read_text(encoding="utf-8")
+    return (TOP / "src/base/MEMORY.md").read_text(encoding="utf-8")
 
 
 def thresholds():
@@ -40,13 +40,13 @@ def thresholds():
 def test_each_threshold_is_listed():
     existing = set(constants(WHOLE))
     assert len(existing) > 30
-    assert existing <= set(thresholds()), "doc/memory.md lacks %s" % sorted(existing - set(thresholds()))
+    assert existing <= set(thresholds()), "src/base/MEMORY.md lacks %s" % sorted(existing - set(thresholds()))
 
 
 def test_each_value_is_that_of_the_source():
     values = constants(WHOLE + PARTLY)
     for name, value in thresholds().items():
-        assert values.get(name) == value, "%s is %s in the source, but %s in doc/memory.md" % (name, values.get(name), value)
+        assert values.get(name) == value, "%s is %s in the source, but %s in src/base/MEMORY.md" % (name, values.get(name), value)
 
 
 def test_each_pool_has_its_sizes():
@@ -57,7 +57,7 @@ def test_each_pool_has_its_sizes():
 
 def test_each_named_function_exists():
     for name in re.findall(r"^\| in `(\w+)`", page(), re.M):
-        assert " %s(" % name in source(WHOLE), "doc/memory.md names %s, which is gone" % name
+        assert " %s(" % name in source(WHOLE), "src/base/MEMORY.md names %s, which is gone" % name
 
 
 if __name__ == "__main__":

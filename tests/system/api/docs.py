@@ -18,7 +18,8 @@ from lib.member import Member
 
 TOP = os.environ["TOP_SRCDIR"]
 DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [
-    os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md", "bench/README.md", "src/storage/disk/README.md")]
+    os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md", "bench/README.md", "src/README.md", "src/base/MEMORY.md",
+                                   "src/storage/disk/README.md")]
 OWN_SERVERS = "<!-- starts its own servers -->"
 OWN_MACHINES = "<!-- runs on machines of its own -->"  # tests/system/week types it
 
@@ -80,7 +81,7 @@ def test_named_files_exist():
 
 def test_tour_is_true():
     """It names each group and folder of src/, and the files that it names are there."""
-    tour = read(os.path.join(TOP, "doc", "tour.md"))
+    tour = read(os.path.join(TOP, "src", "README.md"))
     for folder in glob.glob("*/*/", root_dir=os.path.join(TOP, "src")):
         group, name, _ = folder.split("/")
         assert re.search(r"^\| `%s` \|.*`%s`" % (group, name), tour, re.M), folder
