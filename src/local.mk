@@ -22,7 +22,7 @@ src_copse_LDADD = $(commands_archives)
 groups = base data storage cluster api net server client cli deliver service commands
 # $(call files_in,FOLDER,PATTERN): the files in src/FOLDER, and in two levels of folders below it.
 files_in = $(call in_tree,src/$1/$2 src/$1/*/$2 src/$1/*/*/$2)
-EXTRA_DIST += $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $(call files_in,*,*.md)
+EXTRA_DIST += src/README.md $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $(call files_in,*,*.md)
 
 # $(call library,NAME,FOLDER,SUFFIX): src/libNAME.a has an object with that suffix for each C file. It also depends on the
 # source folders, so that it loses the object of a removed file.
