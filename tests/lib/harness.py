@@ -139,9 +139,10 @@ def check_names(names, known=()):
         sys.exit("there is no case %s. The cases are:\n  %s" % (", ".join(unknown), "\n  ".join(known) or "none; the test runs as a whole"))
 
 
-def cases():
-    """The functions of the running script whose names begin with test_, in the order in which they are written."""
-    return [f for name, f in vars(sys.modules["__main__"]).items() if name.startswith("test_") and f.__module__ == "__main__"]
+def cases(module=None):
+    """The functions of the running script, or of MODULE, whose names begin with test_, in the order in which they are written."""
+    module = module or sys.modules["__main__"]
+    return [f for name, f in vars(module).items() if name.startswith("test_") and f.__module__ == module.__name__]
 
 
 def name_of(test):

@@ -76,6 +76,12 @@ def _keep_while(pid):
     os._exit(0)
 
 
+def listens(address):
+    host, port = address.split(":")
+    with socket.socket() as s:
+        return s.connect_ex((host, int(port))) == 0
+
+
 if __name__ == "__main__":
     print(free_port(int(sys.argv[2]) if len(sys.argv) > 2 else 1), flush=True)
     if len(sys.argv) > 1:

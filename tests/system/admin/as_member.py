@@ -8,10 +8,9 @@ import shutil
 import sys
 import tempfile
 
-from etcd_dirs import answers, check_accounts, check_events, check_keys, copse, index_of, unpack
-
 from lib.harness import run
 from lib.member import Member
+from system.admin.etcd_samples import answers, check_accounts, check_events, check_keys, copse, index_of, unpack
 
 
 class Stopped(tempfile.TemporaryDirectory):

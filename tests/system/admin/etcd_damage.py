@@ -11,8 +11,8 @@ import subprocess
 import sys
 import tempfile
 
-from etcd_dirs import copse, unpack
 from lib.harness import PATIENCE_S, run
+from system.admin.etcd_samples import copse, unpack
 
 NOBODY = 65534
 

@@ -13,11 +13,10 @@ import tempfile
 import threading
 from urllib.parse import quote
 
-from etcd_dirs import answers, ask, check_keys, copse, unpack, without_ttl
-
 from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import Etcd, Member
 from lib.released_program import released_program
+from system.admin.etcd_samples import answers, ask, check_keys, copse, unpack, without_ttl
 
 ROOT, ANN = "root:top secret", "ann:a secret"
 

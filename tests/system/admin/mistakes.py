@@ -7,11 +7,10 @@ import shutil
 import sys
 import tempfile
 
-from etcd_dirs import unpack
-
 from lib import forks
 from lib.harness import run
 from lib.member import Member, copse, environment, free_url
+from system.admin.etcd_samples import unpack
 
 
 def assert_refused(source, top, cause):

@@ -3,15 +3,12 @@
 """Each alert, with timelines in which it fires and in which it does not. values.py checks the metrics that the rules use."""
 import collections
 import json
-import os
-import pathlib
 import re
 import subprocess
 import sys
 
 from lib.harness import needs, run
-
-RULES = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/prometheus/copse.rules.yml")
+from system.alerts.rule_file import RULES
 
 # `series` has a value for each minute from 0, in promtool's notation: "1x3" is four times 1, and "0+5x2" is 0 5 10.
 # The alert fires exactly once in each minute of `fires`, and not in those of `silent`.

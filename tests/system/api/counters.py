@@ -7,10 +7,9 @@
 import socket
 import sys
 
-from values import Keys
-
 from lib.harness import PATIENCE_S, run
 from lib.member import Member
+from system.api.keys_connection import Keys
 
 FORM = [("Content-Type", "application/x-www-form-urlencoded")]
 CLIENTS, EACH = 64, 100

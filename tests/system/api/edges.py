@@ -10,7 +10,6 @@ import re
 import signal
 import socket
 import ssl
-import subprocess
 import sys
 import tempfile
 
@@ -18,6 +17,7 @@ from lib.background import Background
 from lib.client import Client
 from lib.harness import PATIENCE_S, Skipped, answer_of, head_of, needs, run, wait_for
 from lib.member import Member, Proxy, free_url
+from system.api.http_library import NEWER, library, version
 
 HOST = b"Host: a\r\n"
 FORM = b"Content-Type: application/x-www-form-urlencoded\r\n"
@@ -62,18 +62,6 @@ def answers(server, data, half=False, tls=False):
         while part := s.recv(65536):
             got += part
         return got
-
-
-def version():
-    return subprocess.run([os.environ["COPSE"], "--version"], stdout=subprocess.PIPE, check=True).stdout.decode()
-
-
-def library():
-    """Of libmicrohttpd: (0, 9, 75), (1, 0, 1), ..."""
-    return tuple(int(n) for n in re.search(r"^libmicrohttpd ([0-9.]+)", version(), re.M)[1].split("."))
-
-
-NEWER = library() >= (1,)  # judges more by itself, in its own words (doc/from-etcd.md)
 
 
 def statuses(got):

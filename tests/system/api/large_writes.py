@@ -13,14 +13,13 @@ import socket
 import subprocess
 import sys
 
-from bursts import CHANGES, TXN_KEYS, WATCHES, reader, sets, transact, watches
-from crowds import IMPATIENT, crowd, member, needs_files, status_of
-from watch_many import same
-
 from lib.client import FORM, JSON
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import NEWEST, released_program
+from system.api.burst_clients import CHANGES, TXN_KEYS, WATCHES, reader, sets, transact, watches
+from system.api.compare import same
+from system.api.crowd_clients import IMPATIENT, crowd, member, needs_files, status_of
 
 TEXT, BINARY = "v", "\1"  # one and six bytes of JSON
 OTHER = "tree=/other&since=now"

@@ -17,11 +17,11 @@ import tempfile
 
 from lib.harness import PATIENCE_S, answer_of, ended, head_of, open_watch, read_until, run, wait_for
 from lib.member import Member
+from system.api.compare import same
+from system.api.forms import DRAIN, FORM, FORM_TYPE, error
 
 HEAD, HEADER_COST = 16384, 80
 PATH, DEPTH, PARAMS = 16384, 1024, 4096
-FORM, DRAIN = 10485760, 10485760 + 262144
-FORM_TYPE = b"Content-Type: application/x-www-form-urlencoded\r\n"
 
 
 def answer_to(server, data):
@@ -32,14 +32,6 @@ def answer_to(server, data):
         except (BrokenPipeError, ConnectionResetError):
             pass  # it has answered already
         return head_of(s)[0]
-
-
-def error(body):
-    return json.loads(body)["errorCode"], json.loads(body).get("cause")
-
-
-def same(got, want, where=""):
-    assert got == want, "%sexpected %r, got %r" % (where and where + ": ", want, got)
 
 
 # ---- the head

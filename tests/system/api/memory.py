@@ -9,10 +9,10 @@ import contextlib
 import socket
 import sys
 
-from limits import FORM, FORM_TYPE, error, same
-
 from lib.harness import answer_of, ended, head_of, open_watch, run, wait_for
 from lib.member import Member
+from system.api.compare import same
+from system.api.forms import FORM, FORM_TYPE, error
 
 
 def test_bodies_together():

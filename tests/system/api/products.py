@@ -11,12 +11,11 @@ import signal
 import sys
 import time
 
-from bursts import sets, transact
-from crowds import crowd, member, needs_files, status_of
-from watch_many import same
-
 from lib.client import Client
 from lib.harness import answer_of, head_of, open_watch, run, wait_for
+from system.api.burst_clients import sets, transact
+from system.api.compare import same
+from system.api.crowd_clients import crowd, member, needs_files, status_of
 
 LONG = "k" * 15000
 CROWD = 48

@@ -8,14 +8,13 @@ import json
 import sys
 import time
 
-from system.api import missing_permission
-from system.api.crowds import IMPATIENT
-
 from lib import quick_passwords
 from lib.client import FORM, JSON, Client, basic
 from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import Member, free_url
+from system.api import permission_table
+from system.api.crowd_clients import IMPATIENT
 
 LARGE = "v" * 20000
 TRIAL = {"if": [{"key": "/try", "treeIndex": 0}], "then": [{"action": "set", "key": "/try/a", "value": "1"}]}
@@ -167,7 +166,7 @@ def test_each_route_that_writes_is_tried():
         return method, *path.partition("?")[0].split("/")[:4 if "/auth/" in path else 3]
     with member() as m:
         tried = {route(*request[:2]) for request in [*writes(m), *LEFT_OUT]}
-    wanted = {route(row.method, row.path) for row in missing_permission.ROWS if row.method not in ("GET", "HEAD")}
+    wanted = {route(row.method, row.path) for row in permission_table.ROWS if row.method not in ("GET", "HEAD")}
     assert wanted <= tried, wanted - tried
 
 

@@ -6,7 +6,6 @@ program. Standard library only.
   values.py [NAME ...]    all tests, or those named
 """
 import concurrent.futures
-import http.client
 import json
 import os
 import random
@@ -14,28 +13,15 @@ import subprocess
 import sys
 from urllib.parse import quote
 
-from edges import NEWER
-
 from lib.client import Client
 from lib.harness import PATIENCE_S, run
 from lib.loop import Loop, looping
 from lib.member import Member, Proxy
+from system.api.http_library import NEWER
+from system.api.keys_connection import Keys
 
 MIB = 1 << 20
 SIZES = (0, 1, 2048, 2049, 65536, 65537, MIB + 1, 10 * MIB)  # at the edges of how replies are sent
-
-
-class Keys(Client):
-    """One connection to /v2/keys. HEADERS are pairs, so a name may be there twice."""
-
-    def __init__(self, server):
-        super().__init__(server.url, keep=True)
-
-    def ask(self, method, path, body=None, headers=(), chunked=False):
-        fields = http.client.HTTPMessage()
-        for name, value in headers:
-            fields[name] = value
-        return super().ask(method, "/v2/keys" + path, iter([body]) if chunked else body, fields)
 
 
 def test_values_go_up_and_down():

@@ -6,7 +6,6 @@ import json
 import os
 import re
 import shutil
-import socket
 import sys
 import threading
 import time
@@ -14,59 +13,12 @@ import time
 from lib.harness import Skipped, run, wait_for
 from lib.loop import Loop, looping
 from lib.member import Member
+from system.api.compare import same
+from system.api.watch_stream import EVENTS, Stream, metric, resets
 
 BIG = 6000000  # bytes; more than the buffers of two sockets take while the client does not read
-EVENTS = {"Accept": "text/event-stream"}
 LONG_HISTORY = ["--history-events", "10000"]
 HUNDRED = "&".join("key=/k/%d" % i for i in range(100))
-
-
-def same(got, want, where=""):
-    assert got == want, "%sexpected %r, got %r" % (where and where + ": ", want, got)
-
-
-class Stream:
-    """An open watch. SOCK: its connection, if it is a special one. MEANWHILE is called before the answer is awaited."""
-
-    def __init__(self, server, query, headers=None, sock=None, meanwhile=None):
-        self.conn = server.connection()
-        self.conn.sock = self.sock = sock
-        self.conn.request("GET", "/v2/watch?" + query, headers=headers or {})
-        if meanwhile:
-            meanwhile()
-        self.answer = self.conn.getresponse()
-        self.status = self.answer.status
-
-    def line(self):
-        return self.answer.readline().decode()
-
-    def read_fast(self):
-        """The end of a small receive buffer, which made the client slow."""
-        self.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 20)
-
-    def json(self):
-        return json.loads(self.line())
-
-    def event(self):
-        """The next line but `sync`, which also comes in 15 s of silence: a busy machine has such moments."""
-        while (line := self.json()).get("action") == "sync":
-            pass
-        return line
-
-    def begin(self, action):
-        """Reads no more than the beginning of the next line with ACTION. From then on the server sends that line."""
-        begun = b'{"action":"%s"' % action.encode()
-        while (got := self.answer.readline(len(begun))) != begun:
-            assert got, "the stream has ended"
-            self.answer.readline()
-        return begun
-
-    def rest(self):
-        return [json.loads(line) for line in self.answer.read().splitlines()]
-
-    def close(self):
-        self.answer.close()
-        self.conn.close()
 
 
 def get(server, query, headers=None):
@@ -92,17 +44,6 @@ def write_many(server, directory, count):
         status, body = server.ask("POST", "/v2/txn", json.dumps({"then": then}))
         assert status == 200, body
         count -= n
-
-
-def metric(server, name):
-    """Its lines that are not 0."""
-    lines = server.ask("GET", "/metrics")[1].decode().splitlines()
-    return [x for x in lines if x.startswith(name) and not x.endswith(" 0")]
-
-
-def resets(server):
-    """How often the state was sent again, by reason."""
-    return {x.split('"')[1]: int(x.split()[-1]) for x in metric(server, "copse_watch_resets_total{")}
 
 
 def test_server_sent_events():

@@ -8,35 +8,18 @@ import re
 import sys
 import time
 
-from faults import Separable
-from proxy import FakeMember, is_probe, order_of, proxy_of
-from watch import is_broken_off
-
 from lib.client import FORM, read_response
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import Proxy, copse
 from lib.mock import Mock
+from system.cluster.lost_log import NEVER_LEADS, await_cause, cluster, find_log, lose_log
+from system.cluster.proxy_rig import FakeMember, is_probe, order_of, proxy_of
+from system.cluster.stream_ends import is_broken_off
 
 HOLD_S = 5  # and two election timeouts
 GO = {"User-Agent": "Go-http-client/1.1"}
-NEVER_LEADS = "--election-timeout", "50000"
-
-
-@contextlib.contextmanager
-def cluster(*flags):
-    """Yields it with its third member, which gets the FLAGS."""
-    with Cluster(3, member=Separable) as c:
-        c.start(*c.all[:2])
-        c.all[2].launch(c.initial(), *flags).wait_healthy()
-        for m in c.all:
-            m.insist("/k", "old")
-        yield c, c.all[2]
-
-
-def await_cause(m, cause):
-    wait_for(lambda: 'copse_condition{cause="%s"} 1' % cause in m.ask("GET", "/metrics").text, "it is not " + cause, pause_s=0.2)
 
 
 def checks(m):
@@ -45,16 +28,6 @@ def checks(m):
 
 def await_status(m, pattern):
     wait_for(lambda: re.search(pattern, copse("--endpoints", m.url, "status")[1], re.S), "status lacks " + pattern, pause_s=0.5)
-
-
-def lose_log(m):
-    os.rename(m.data, m.data + ".away")
-    await_cause(m, "log_gone")
-
-
-def find_log(m):
-    os.rename(m.data + ".away", m.data)
-    m.insist("/k", "new")
 
 
 @contextlib.contextmanager

@@ -19,25 +19,16 @@ import subprocess
 import sys
 import tempfile
 
-import recovery
-
 from lib import harness
 from lib.harness import check_names
+from system.cluster import lone_member
+from system.cluster.checksum import crc32c
 
 KEYS = 60
 FLAGS = ["--snapshot-count", "20"]
 WAL, SNAP = "data/member/wal", "data/member/snap"
 HEAD = 96
 STEPS = re.compile(r"restore|give another|stop that one|use the program|put it back|move it away|a version of copse|look into")
-
-
-def crc32c(data, crc=0):
-    crc ^= 0xFFFFFFFF
-    for byte in data:
-        crc ^= byte
-        for _ in range(8):
-            crc = crc >> 1 ^ (0x82F63B78 if crc & 1 else 0)
-    return crc ^ 0xFFFFFFFF
 
 
 # ---- what is done to a copy; each is given its top directory
@@ -130,7 +121,7 @@ class Base:
     def __init__(self, top, size, snapshots=2, flags=()):
         self.top = top
         os.mkdir(top)
-        member = recovery.Lone(top, (FLAGS if snapshots else []) + list(flags))
+        member = lone_member.Lone(top, (FLAGS if snapshots else []) + list(flags))
         member.start()
         for i in range(KEYS):
             assert member.ask("PUT", "/v2/keys/%s%d" % ("d/" if i % 7 == 0 else "", i), "value=v%d" % i + "x" * size)[0] == 201
@@ -140,7 +131,7 @@ class Base:
         harness.wait_for(two, "there are no two snapshots")
         for i in range(3):
             member.ask("PUT", "/v2/keys/last", "value=%d" % i)
-        self.expected = recovery.values(member)
+        self.expected = lone_member.values(member)
         member.stop()
 
     def files(self, kind):
@@ -268,7 +259,7 @@ def others(base, foreign):
 
 def judge(base, top, may, texts):
     """What is wrong, or None; and whether it was a refusal."""
-    member = recovery.Lone(top, FLAGS)
+    member = lone_member.Lone(top, FLAGS)
     try:
         member.start()
     except AssertionError as e:
@@ -278,7 +269,7 @@ def judge(base, top, may, texts):
         if may == "sound" or code != 1 or os.path.join(top, "data") not in said or not STEPS.search(said):
             return "%s; %s" % (e, said), True
         return next(("does not say %r: %s" % (t, said) for t in texts if t not in said), None), True
-    have, said = recovery.values(member), member.tail()
+    have, said = lone_member.values(member), member.tail()
     code = member.stop()
     if may == "refused":
         return "it started: " + said, False
@@ -301,7 +292,7 @@ def one(base, damage, may, texts):
 
 def two_processes(base):
     """The second is refused and names the first, which goes on."""
-    first, second = recovery.Lone(base.top, FLAGS), recovery.Lone(base.top, FLAGS)
+    first, second = lone_member.Lone(base.top, FLAGS), lone_member.Lone(base.top, FLAGS)
     pid = first.start().process.pid
     try:
         second.start()

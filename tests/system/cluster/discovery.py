@@ -17,34 +17,19 @@ import threading
 import urllib.parse
 
 from lib import harness
-from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import Skipped, wait_for
 from lib.member import Etcd, Member, copse
 from lib.mock import Mock
-from lib.ports import free_port
+from lib.ports import free_port, listens
+from system.cluster.discovery_tokens import ask, new_token, registered, seekers
 
 RECORDED = os.path.join(os.path.dirname(os.path.abspath(__file__)), "discovery.jsonl")
-
-
-def ask(url, method="GET", form=None):
-    return Client(url).ask(method, "/" + url.split("/", 3)[3], form)
 
 
 def service():
     """A group of one member."""
     return Cluster(1)
-
-
-def new_token(client, size):
-    response = ask("%s/new?size=%d" % (client, size))
-    assert response.status == 200, (response.status, response.text)
-    return response.text
-
-
-def registered(url):
-    """The ids below the token, in no order."""
-    return [node["key"].rpartition("/")[2] for node in ask(url).json["node"].get("nodes", [])]
 
 
 def names_at(client):
@@ -111,14 +96,6 @@ def test_members_of_etcd():
 
 
 # ---- members of copse
-
-class Seeker(Member):
-    """Its initial cluster is the URL of a token."""
-    cluster_flag = "--discovery"
-
-
-def seekers(n):
-    return Cluster(n, member=Seeker)
 
 
 def register(url, *members):
@@ -327,12 +304,6 @@ def test_a_token_on_etcd():
         assert ask(url + "/_config/size", "PUT", "value=3")[0] == 201
         register(url, *g.all)
         are_a_cluster(g.all)
-
-
-def listens(address):
-    host, port = address.split(":")
-    with socket.socket() as s:
-        return s.connect_ex((host, int(port))) == 0
 
 
 def test_a_token_of_etcd_discovery():

@@ -11,13 +11,12 @@ import subprocess
 import sys
 import tempfile
 
-from discovery import Seeker, seekers
-
 from lib import harness
 from lib.cluster import FAST
 from lib.harness import Skipped, wait_for
 from lib.member import PATIENT, environment
 from lib.own_network import NameServer, own_network
+from system.cluster.discovery_tokens import Seeker, seekers
 
 
 def port_of(m):

@@ -9,13 +9,11 @@ As full.py: where no small file systems can be mounted, the test is skipped with
 import os
 import sys
 
-import full
-import recovery
-
 from lib.cluster import Cluster
 from lib.harness import wait_for
 from lib.loop import Loop, looping
 from lib.member import copse
+from system.cluster import lone_member, small_disk
 
 ROOM_MIB = 160  # a long run reaches log segments of 32 MiB, and only the filler may make a disk full
 
@@ -63,7 +61,7 @@ def forward_until_behind(g):
     """A follower without room forwards writes. It stops before one could commit without its seeing that."""
     leader = g.leader()
     victim = next(m for m in g.all if m is not leader)
-    filler, forwarded = full.Filler(os.path.dirname(victim.data)), 0
+    filler, forwarded = small_disk.Filler(os.path.dirname(victim.data)), 0
     leader.insist("/large", "x")  # the disk may be full before the loop has created it
     filler.take()
     while "\ncopse_disk_full 1" not in victim.ask("GET", "/metrics").text:
@@ -88,7 +86,7 @@ def inside(top):
             for leads in (False, True):
                 leader = wait_for(g.all[0].leader, "there is no leader")
                 victim = [m for m in g.all if (m.own_id() == leader) == leads][0]
-                fill(g, victim, writers, full.Filler(os.path.dirname(victim.data)))
+                fill(g, victim, writers, small_disk.Filler(os.path.dirname(victim.data)))
         assert any(forward_until_behind(g) for _ in range(2)), "it forwards too little or too much"  # an election may spoil one try
         known, refusals = {}, []
         for w in writers:
@@ -97,7 +95,7 @@ def inside(top):
         assert all("no room" in r or "timed out" in r for r in refusals), set(refusals)
         for m in g.all:
             def lost(m=m):
-                have = recovery.values(m)
+                have = lone_member.values(m)
                 return [k for k, v in known.items() if have.get(k) != v]
             wait_for(lambda lost=lost: not lost(), "%s has lost some of %d" % (m.name, len(known)))
             assert m.stop() == 0
@@ -107,4 +105,4 @@ def inside(top):
 
 
 if __name__ == "__main__":
-    sys.exit(inside(os.environ[full.INSIDE]) if full.INSIDE in os.environ else full.enter(__file__, 3, ROOM_MIB))
+    sys.exit(inside(os.environ[small_disk.INSIDE]) if small_disk.INSIDE in os.environ else small_disk.enter(__file__, 3, ROOM_MIB))

@@ -9,18 +9,9 @@ from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import copse
+from system.cluster.founding import founding_file, founding_id
 
 REFUSAL = "or the cluster was founded twice"
-
-
-def founding_file(m):
-    return os.path.join(m.data, "member", "restore-id")
-
-
-def founding_id(m):
-    wait_for(lambda: os.path.exists(founding_file(m)), "%s gets no founding id" % m.name)
-    with open(founding_file(m), encoding="ascii") as f:
-        return f.read()
 
 
 def fill(c):

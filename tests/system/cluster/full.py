@@ -8,63 +8,12 @@ again without a start once there is room. Nothing acknowledged is lost.
 The file system is a small tmpfs in a mount namespace of its own; where that is not allowed, the test is skipped with the
 reason. Standard library only."""
 import os
-import subprocess
 import sys
-import tempfile
-
-import recovery
 
 from lib import harness
-from lib.harness import check_names
 from lib.loop import Loop
-
-ROOM_MIB = 48  # for the data, of which the log takes 5 at first and 16 soon
-INSIDE = "COPSE_TEST_INSIDE"
-SKIPPED = 77
-
-
-def enter(program, disks=1, room_mib=ROOM_MIB):
-    """Starts PROGRAM anew where it may mount, on a small file system that INSIDE names, or with several: 1 and so on in
-    that. Gives the exit code."""
-    check_names(sys.argv[1:])
-    top = tempfile.mkdtemp(prefix="copse-full-")
-    mount = 'mount -t tmpfs -o size=%dm copse-test "$0"' % room_mib
-    for i in range(1, disks + 1 if disks > 1 else 1):
-        mount += ' && mkdir "$0/%d" && mount -t tmpfs -o size=%dm copse-test "$0/%d"' % (i, room_mib, i)
-    mount += ' && exec "$@"'
-    may = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", mount, top]
-    try:
-        try:
-            tried = subprocess.run(may + ["true"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                   timeout=60)
-            refusal = tried.stdout.decode("utf-8", "replace").strip() if tried.returncode else None
-        except OSError as e:
-            refusal = str(e)
-        if refusal is not None:
-            print("skipped: no small file system can be mounted here: " + refusal)
-            return SKIPPED
-        return subprocess.run(may + [sys.executable, os.path.abspath(program)], env=dict(os.environ, **{INSIDE: top})).returncode
-    finally:
-        os.rmdir(top)
-
-
-class Filler:
-    """A file that takes all the room there is, but KEEP bytes."""
-
-    def __init__(self, top):
-        self.path = os.path.join(top, "filler")
-
-    def take(self, keep=0):
-        with open(self.path, "wb", buffering=0) as f:
-            try:
-                while True:
-                    f.write(b"\1" * 65536)
-            except OSError:
-                pass
-            f.truncate(max(0, f.tell() - keep))
-
-    def give(self):
-        os.remove(self.path)
+from system.cluster import lone_member
+from system.cluster.small_disk import INSIDE, Filler, enter
 
 
 class Writer(Loop):
@@ -102,7 +51,7 @@ def round_of(member, filler, keep, size, known, maybe):
         known.update(w.known)
         maybe.update(w.open)
     # Nothing but writes is concerned.
-    have = recovery.values(member)
+    have = lone_member.values(member)
     assert all(have.get(k) == v for k, v in known.items()), "an acknowledged value cannot be read"
     assert member.ask("GET", "/health")[0] == 200
     past = member.ask("GET", "/v2/keys/watched?wait=true&waitIndex=1")
@@ -124,7 +73,7 @@ def round_of(member, filler, keep, size, known, maybe):
         w.close()
 
 
-class Watched(recovery.Lone):
+class Watched(lone_member.Lone):
     def watch(self, key):
         """A stream that has begun."""
         s = self.connect()
@@ -148,7 +97,7 @@ class Chunks:
 
 
 def check(member, known, maybe):
-    have = recovery.values(member)
+    have = lone_member.values(member)
     for k, v in known.items():
         assert have.get(k) == v, "%s is lost" % k
     for k, v in maybe.items():

@@ -7,13 +7,12 @@ import pathlib
 import re
 import sys
 
-from condition import NEVER_LEADS, cluster, find_log, lose_log
-
 from lib.background import Background
 from lib.client import Client
 from lib.harness import needs, run, wait_for
 from lib.member import EtcdProxy, Proxy, copse, free_url
 from lib.released_program import released_program
+from system.cluster.lost_log import NEVER_LEADS, cluster, find_log, lose_log
 
 NGINX = """daemon off; master_process off; pid nginx.pid; events {}
 http {

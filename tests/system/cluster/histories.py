@@ -3,26 +3,12 @@
 """An operator's mistake must not make a member drop the only copy of a write, or serve other data than its leader."""
 import os
 import shutil
-import struct
 import sys
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import copse
-
-
-def note_file(m):
-    return os.path.join(m.data, "member", "lineage")
-
-
-def write_and_note(m, key):
-    m.insist(key, "x")
-    index = int(m.ask("GET", "/v2/keys" + key).headers["X-Raft-Index"])
-
-    def is_noted():
-        with open(note_file(m), "rb") as f:
-            return struct.unpack("<Q", f.read(8).ljust(8, b"\0"))[0] >= index
-    wait_for(is_noted, "%s does not note what it has applied" % m.name)
+from system.cluster.applied_note import note_file, write_and_note
 
 
 def kill(*members):

@@ -1,39 +1,19 @@
 #!/usr/bin/env python3
 # suites: slow long
 """The disk of a member hangs, or its file system is frozen."""
-import contextlib
 import signal
 import socket
-import subprocess
 import sys
 import time
 from pathlib import Path
 
 from lib.cluster import Cluster
-from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
+from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import copse
+from system.cluster.slow_disk import frozen_disk, launch_on_slow_disk
 
 HANG_S = 10  # WAL_HANG_S
 SLOW_S = 1  # SLOW_SYNC_MS
-
-
-def launch_on_slow_disk(c, m, **variables):
-    needs("cc")
-    library = c.top + "/hold_syncs.so"
-    subprocess.run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("hold_syncs.c")], check=True)
-    m.launch(c.initial(), LD_PRELOAD=library, HOLD_SYNCS=c.top + "/hold", HELD=c.top + "/held", **variables).wait_healthy()
-    if library not in Path("/proc/%d/maps" % m.process.pid).read_text():
-        raise Skipped("the program is linked statically")
-
-
-@contextlib.contextmanager
-def frozen_disk(c):
-    hold = Path(c.top, "hold")
-    hold.touch()
-    try:
-        yield
-    finally:
-        hold.unlink()
 
 
 def test_a_frozen_file_system_does_not_stop_the_watchdog():

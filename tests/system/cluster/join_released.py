@@ -3,10 +3,10 @@
 """A host with --address and --join joins members of the last release that lacked these settings."""
 import sys
 
-from join import Host, add, has_all
 from lib.cluster import Cluster
 from lib.harness import run
 from lib.released_program import released_program
+from system.cluster.joining import Host, add, has_all
 
 
 def test_a_host_waits_and_joins_older_members():

@@ -8,7 +8,6 @@ Skipped where git does not have the released commit, as in an unpacked tarball.
 """
 import http.client
 import os
-import re
 import sys
 
 from lib.cluster import Cluster
@@ -16,6 +15,7 @@ from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import free_url
 from lib.released_program import released_program
+from system.cluster.mixed_versions import replace, start_known
 
 NEW = os.environ.get("COPSE")
 
@@ -25,20 +25,6 @@ def increment(member, by=1):
     response = member.ask("PATCH", "/v2/keys/n", "incr=%d" % by)
     answer = response.json if response.text[:1] == "{" else {}
     return response.status, int(answer["node"]["value"]) if response.status < 300 else answer.get("cause")
-
-
-def start_known(g, *members):
-    """Until they have called the others, who then know what program they are."""
-    g.start(*members)
-    for m in members or g.all:
-        wait_for(lambda m=m: len(set(re.findall(r"peer\.up peer=(\w+)", m.log().rsplit("server.stopped", 1)[-1]))) == 2,
-                 "%s does not call the others" % m.name)
-
-
-def replace(g, member, program):
-    assert member.stop() == 0, member.log()[-2000:]
-    member.program = program
-    start_known(g, member)
 
 
 def test_an_upgrade_can_be_undone_until_the_first_use(old):

@@ -9,10 +9,10 @@ import concurrent.futures
 import os
 import sys
 
-from faults import USUAL, Separable
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import released_program
+from system.cluster.separable import USUAL, Separable
 
 DELAY_S = 0.01
 READERS = 3  # of each member

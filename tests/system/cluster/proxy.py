@@ -22,33 +22,23 @@ import sys
 import threading
 import time
 
-from discovery import Seeker, ask, listens, new_token, registered
-from setup_mistakes import replacing
-
 from lib import harness
-from lib.cluster import Cluster, FAST
+from lib.cluster import FAST, Cluster
 from lib.harness import Skipped, wait_for
 from lib.loop import Loop, looping
 from lib.member import Etcd, Member, Proxy, copse
-from lib.mock import Listener
 from lib.plain_program import plain_program
-from lib.ports import free_port, refusing_port
+from lib.ports import free_port, listens, refusing_port
+from system.cluster.discovery_tokens import Seeker, ask, new_token, registered
+from system.cluster.preload import replacing
+from system.cluster.proxy_rig import FakeMember, is_probe, order_of, proxy_of, replay
+from system.cluster.stream_ends import read_to
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RECORDED = os.path.join(HERE, "proxy.jsonl")
 LOG_SELDOM_S = 10  # as in src/base/log.h
 MEMORY_WAIT_S = 7  # as in src/base/proto/limits.h
 KINDS = ["head", "methods", "form", "multipart", "chunked", "expect-100", "big-value", "post", "watch-two", "stream"]
-
-
-def proxy_of(g, *flags, mode="on"):
-    """A proxy of the group's members, which ends with them."""
-    p = Proxy(top=g.top, name="proxy%d" % len(g.all))
-    p.mode = mode
-    p.launch(g.initial(), *flags)
-    g.all.append(p)
-    p.serves()
-    return p
 
 
 # ---- what members answer, and how it gets through
@@ -60,33 +50,6 @@ def test_requests_of_each_kind():
         g.start()
         p = proxy_of(g)
         replay(p.url, *(w for c in KINDS for w in ("--case", c)))
-
-
-class FakeMember(Listener):
-    """Peer URL and client URL in one. ANSWER gets the socket and the bytes of a request, which are kept in GOT; the connection
-    is closed behind it."""
-
-    def __init__(self, answer, urls=()):
-        self.answer, self.got, self.urls = answer, [], list(urls)
-        super().__init__()
-
-    def serve(self, connection):
-        request = b""
-        while b"\r\n\r\n" not in request:
-            more = connection.recv(65536)
-            if not more:
-                return
-            request += more
-        head, _, body = request.partition(b"\r\n\r\n")
-        length = [int(line.split(b":")[1]) for line in head.split(b"\r\n") if line.lower().startswith(b"content-length:")]
-        while length and len(body) < length[0]:
-            body += connection.recv(65536)
-        if request.startswith(b"GET /members "):
-            text = json.dumps([{"id": 7, "name": "m", "peerURLs": [self.url], "clientURLs": self.urls or [self.url]}])
-            connection.sendall(b"HTTP/1.1 200 OK\r\nX-Etcd-Cluster-Id: 5\r\nContent-Length: %d\r\n\r\n%s" % (len(text), text.encode()))
-            return
-        self.got.append(head + b"\r\n\r\n" + body)
-        self.answer(connection, self.got[-1])
 
 
 @contextlib.contextmanager
@@ -111,10 +74,6 @@ def parts(text, without):
     head, _, body = text.partition("\r\n\r\n")
     first, *headers = head.split("\r\n")
     return first, sorted(h for h in headers if h.split(":")[0] not in without), body
-
-
-def is_probe(request):
-    return request.startswith(b"GET /version ")
 
 
 def test_recorded_heads():
@@ -189,11 +148,6 @@ def test_a_write_has_its_own_connection():
         assert p.ask("GET", "/v2/keys/q") == (200, b"ok")
         assert p.ask("POST", "/v2/keys/q", "value=1")[0] == 502
         assert len([x for x in fake.got if x.startswith(b"POST")]) == 1, fake.got
-
-
-def order_of(proxy):
-    """The endpoints that are not left out, in the order in which a request tries them."""
-    return proxy.read("/v2/config/local/proxy")["endpoints"]
 
 
 def test_a_frozen_member_is_given_up():
@@ -468,15 +422,6 @@ def open_stream(server, path, **how):
     s = server.connect(**how)
     s.sendall(b"GET %s HTTP/1.1\r\nHost: x\r\n\r\n" % path.encode())
     return s
-
-
-def read_to(s, end):
-    got = b""
-    while not got.endswith(end):
-        more = s.recv(65536)
-        assert more, got
-        got += more
-    return got
 
 
 def test_many_streams():
@@ -884,12 +829,6 @@ def test_over_tls():
 
 class EtcdProxy(Etcd, Proxy):
     command = []
-
-
-def replay(client, *flags):
-    r = subprocess.run([sys.executable, os.path.join(HERE, "..", "api", "replay.py"), "--url", client, "--quick"] + list(flags),
-                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-    assert r.returncode == 0, r.stdout.decode("utf-8", "replace")[-3000:]
 
 
 def test_over_tls_to_etcd():

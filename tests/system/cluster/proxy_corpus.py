@@ -6,12 +6,11 @@
 """
 import sys
 
-from proxy import proxy_of, replay
-
 from lib import harness, quick_passwords
 from lib.cluster import Cluster
 from lib.harness import Skipped
 from lib.member import Etcd
+from system.cluster.proxy_rig import proxy_of, replay
 
 
 def test_in_front_of_a_member():

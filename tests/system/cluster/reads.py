@@ -13,12 +13,13 @@ import subprocess
 import sys
 import threading
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-from faults import call, running
 from lib import harness
 from lib.cluster import Cluster
 from lib.harness import wait_for
 from lib.member import copse, free_url
+from system.cluster.under_load import call, running
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 
 def get(port, query, out):

@@ -15,32 +15,18 @@ import http.client
 import json
 import os
 import random
+import shutil
 import sys
 import tempfile
 import threading
 import time
-import shutil
 
-from lib.member import Member
+from system.cluster.lone_member import Lone, flatten
 
 WRITERS = 8
 KEYS = 20
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 GONE = None
-
-
-class Lone(Member):
-    """Advertises the same URLs whatever its ports are, so it can use a copy of another's directory."""
-
-    def __init__(self, top, flags):
-        super().__init__(*flags, top=top)
-
-    def words(self, cluster, flags):
-        return ["serve", "--data-dir", self.data, "--listen-client-urls", self.url, "--advertise-client-urls", "http://127.0.0.1:1",
-                "--listen-peer-urls", self.peer] + self.flags
-
-    def tail(self):
-        return self.log()[-1500:]
 
 
 class Writer(threading.Thread):
@@ -93,20 +79,6 @@ class Writer(threading.Thread):
             pass
         finally:
             conn.close()
-
-
-def flatten(node, out):
-    for n in node.get("nodes", []):
-        if n.get("dir"):
-            flatten(n, out)
-        else:
-            out[n["key"]] = n["value"]
-
-
-def values(member):
-    found = {}
-    flatten(member.ask("GET", "/v2/keys/?recursive=true").json["node"], found)
-    return found
 
 
 def compare(member, writers):

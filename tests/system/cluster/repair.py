@@ -13,9 +13,7 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, free_url
 from lib.mock import Mock
-
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "init"))
-from cluster import Prod
+from system.init.initialized import Prod
 
 
 def status_says(m, text, status=5):

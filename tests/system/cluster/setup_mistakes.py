@@ -8,10 +8,11 @@ import shutil
 import subprocess
 import sys
 
-from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
+from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import Member, Proxy, copse, environment, free_url
 from lib.mock import Mock
 from lib.ports import refusing_port
+from system.cluster.preload import replacing
 
 NO_LOCKS = "int flock(int fd, int how) { errno = ENOLCK; return -1; }"
 NO_DIRECTORY_SYNC = """int fsync(int fd)
@@ -32,17 +33,6 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     int rc = real("127.0.0.1", port, hints, found);
     return rc != 0 ? rc : real("127.0.0.1", port, hints, &(*found)->ai_next);
 }"""
-
-
-def replacing(m, function):
-    """Returns a library that puts FUNCTION in the place of the C library's."""
-    needs("cc", "ldd")
-    if b"libc.so" not in subprocess.run(["ldd", m.program], capture_output=True, check=False).stdout:
-        raise Skipped("the program is static")
-    library = os.path.join(m.dir, "replaced.so")
-    source = "#define _GNU_SOURCE\n#include <dlfcn.h>\n#include <errno.h>\n#include <sys/stat.h>\n" + function
-    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", library, "-ldl"], input=source.encode(), check=True)
-    return library
 
 
 def test_a_former_proxy_says_that_it_is_no_member():

@@ -7,9 +7,6 @@ import shutil
 import signal
 import time
 
-from full import Filler
-from histories import write_and_note
-
 from lib.background import Background
 from lib.client import Client
 from lib.cluster import Cluster
@@ -17,6 +14,8 @@ from lib.harness import Skipped, wait_for
 from lib.lan import Lan
 from lib.loop import Loop, looping
 from lib.member import Etcd, EtcdProxy, Member, Proxy, free_url
+from system.cluster.applied_note import write_and_note
+from system.cluster.small_disk import Filler
 
 HAPROXY = """global
     maxconn 100

@@ -17,7 +17,7 @@ from lib.member import Member, copse
 from lib.mock import Mock
 from lib.own_network import NameServer, own_network
 from lib.ports import refusing_port
-from system.cluster.join import Host, add, certificates, grow, has_all, port
+from system.cluster.joining import Host, add, certificates, grow, has_all, port
 
 
 class Unplaced(Member):

@@ -22,13 +22,12 @@ import sys
 import tempfile
 import urllib.parse
 
-import recovery
-from damage import crc32c
-
 from lib import forks, harness
 from lib.harness import run
 from lib.loop import Loop, looping
 from lib.ports import refusing_port
+from system.cluster import lone_member
+from system.cluster.checksum import crc32c
 
 ODD = {"empty": b"", "quotes": b'"\\/\n\t\x01', "wide": "\u00fc\u2028\U0001f600".encode(), "broken": b"\xff\xfe\xc3",
        "long": b"x" * 100000, "markup": b"<&>", "nothing": b"\0a\0"}
@@ -76,7 +75,7 @@ class Case(contextlib.AbstractContextManager):
         os.symlink(self.path(data), os.path.join(home, "data"))
         if not os.path.isdir(self.path(data)):
             os.makedirs(self.path(data))
-        m = recovery.Lone(home, list(flags) or ["--snapshot-count", "20"])
+        m = lone_member.Lone(home, list(flags) or ["--snapshot-count", "20"])
         self.members.append(m)
         m.start()
         return m

@@ -14,10 +14,9 @@ import sys
 import threading
 import time
 
-from faults import Load, call, running, wait_ready
-
 from lib.harness import run, wait_for
 from lib.linear import Op
+from system.cluster.under_load import Load, call, running, wait_ready
 
 KILLS = 4
 HOLDERS = 5

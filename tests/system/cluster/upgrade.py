@@ -11,15 +11,14 @@ import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from clocks import Lease
-from founded_twice import founding_id
-from level import replace, start_known
-
 from lib.client import ERRORS
 from lib.cluster import Cluster
 from lib.harness import cases, run, wait_for
 from lib.loop import Loop, looping
 from lib.released_program import NEWEST, released_program
+from system.cluster.founding import founding_id
+from system.cluster.lease import Lease
+from system.cluster.mixed_versions import replace, start_known
 
 
 class Writer(Loop):

@@ -12,8 +12,6 @@ import signal
 import sys
 import time
 
-from proxy import read_to
-
 from lib import harness
 from lib.background import Background
 from lib.client import basic
@@ -22,6 +20,7 @@ from lib.harness import open_watch, wait_for
 from lib.loop import Loop
 from lib.member import Member, Proxy
 from lib.watch_copy import WatchCopy, compare
+from system.cluster.stream_ends import is_broken_off, read_to
 
 WARNING = "Waiting for the cluster to come back"
 NAMES = ["a", "b", "_h", "c/d", "c/e", "c/_i/j", "f/g/h"]
@@ -163,14 +162,6 @@ def test_without_a_leader():
         stream = watch(left, "key=/a&since=%d" % index)
         g.all[0].insist("/a", "y")
         assert json.loads(stream.readline())["node"]["value"] == "y"
-
-
-def is_broken_off(response):
-    try:
-        response.read()
-    except http.client.IncompleteRead:
-        return True
-    return False
 
 
 def test_classic_watches_without_a_leader():

@@ -9,13 +9,12 @@ import re
 import signal
 import sys
 
-from discovery import listens
-
 from lib import harness, quick_passwords
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import needs, wait_for
 from lib.member import Etcd, EtcdProxy, Member, Proxy, environment, free_url
+from lib.ports import listens
 from lib.relay import Relay
 
 KEY = "/v2/keys/k"

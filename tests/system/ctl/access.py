@@ -13,7 +13,7 @@ from lib.background import Background
 from lib.harness import PATIENCE_S, run
 from lib.member import Member, environment
 from lib.plain_program import plain_program
-from system.ctl.writes import MockMember
+from system.ctl.mock_member import MockMember
 
 
 def save(m, content):

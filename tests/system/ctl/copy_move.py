@@ -13,7 +13,7 @@ from lib.harness import Skipped, needs, run, wait_for
 from lib.loop import Loop, looping
 from lib.member import Etcd, Member, environment
 from lib.mock import Mock
-from system.push.sending import behind_tls_proxy, relay
+from system.push.middlemen import behind_tls_proxy, relay
 
 
 def nodes_of(node):

@@ -9,13 +9,12 @@ import subprocess
 import sys
 import tempfile
 
-from writes import MockMember
-
-TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 from lib import harness
 from lib.harness import Skipped
 from lib.own_network import NameServer, own_network
+from system.ctl.mock_member import MockMember
 
+TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 CLIENT = os.environ.get("ETCDCTL") or os.path.abspath(os.environ.get("COPSE", "src/copse"))
 
 

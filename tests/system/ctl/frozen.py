@@ -9,21 +9,21 @@ import sys
 import threading
 
 from lib.mock import Mock
-from system.ctl.replay import Failure, PATIENCE_S
-import resume
+from system.ctl import watch_rig
+from system.ctl.client_rig import PATIENCE_S, Failure
 
 IMPATIENT = "--timeout", "400ms"  # a silent member is checked after that, later after 15 times as long, and has 3 times as long to answer
 SCRIPT = "sh", "-c", "echo $ETCD_WATCH_VALUE"
 
 
 def ask(*words, text=b""):
-    got = subprocess.run([resume.COPSE, "--no-sync", *IMPATIENT, *words], input=text, capture_output=True, timeout=PATIENCE_S, check=False)
+    got = subprocess.run([watch_rig.COPSE, "--no-sync", *IMPATIENT, *words], input=text, capture_output=True, timeout=PATIENCE_S, check=False)
     return got.returncode, got.stdout, got.stderr
 
 
 def test_frozen_from_the_start():
     """Endpoints are tried in random order: with three frozen ones the first is seldom the good one."""
-    with resume.Bench() as b:
+    with watch_rig.Bench() as b:
         frozen = [b.link() for _ in range(3)]
         for link in frozen:
             link.freeze()
@@ -42,7 +42,7 @@ def test_frozen_from_the_start():
 
 
 def test_frozen_while_it_waits():
-    with resume.Bench() as b:
+    with watch_rig.Bench() as b:
         links = [b.link(), b.link()]
         client = b.client([link.url for link in links], *IMPATIENT, "watch", "/k")
         links[0].await_watches(1, links[1])
@@ -81,4 +81,4 @@ def test_no_other_member():
 
 
 if __name__ == "__main__":
-    sys.exit(resume.main())
+    sys.exit(watch_rig.main())

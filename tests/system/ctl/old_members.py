@@ -8,10 +8,10 @@ import os
 import sys
 import tempfile
 
-import resume
 from lib.harness import wait_for
 from lib.mock import Mock
-from system.ctl.replay import Failure
+from system.ctl import watch_rig
+from system.ctl.client_rig import Failure
 
 
 class OldMember(Mock):
@@ -40,7 +40,7 @@ def words_for(path, last):
 
 def test_only_old_ones():
     """The state comes first, then each change; after a pause those that were missed, or the state if the history is too short."""
-    with resume.Bench("--history-events", "10") as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
+    with watch_rig.Bench("--history-events", "10") as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
         path = os.path.join(scratch, "index")
 
         def expect(last, *lines):
@@ -55,7 +55,7 @@ def test_only_old_ones():
         wait_for(lambda: "wait=true" in old.asked[-1], "a wait")
         b.set("/d/a", "three")
         got = client.finish()
-        if got != (1, b"get one\nget two\nset three\n", resume.STOPS % (b"set", b"/d/a")):
+        if got != (1, b"get one\nget two\nset three\n", watch_rig.STOPS % (b"set", b"/d/a")):
             raise Failure("seen: %r" % (got,))
         b.set("/d/a", "four", "five")
         expect("five", "set three", "set four", "set five")
@@ -64,15 +64,15 @@ def test_only_old_ones():
 
 
 def test_another_member():
-    with resume.Bench() as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
+    with watch_rig.Bench() as b, OldMember(b.api.address) as old, tempfile.TemporaryDirectory() as scratch:
         b.set("/d/a", "one")
         for n in range(5):  # the first endpoint is chosen at random
             got = b.client([old.url, b.server.url], *words_for(os.path.join(scratch, str(n)), "one")).finish()
-            if got != (1, b"get one\n", resume.STOPS % (b"get", b"/d/a")):
+            if got != (1, b"get one\n", watch_rig.STOPS % (b"get", b"/d/a")):
                 raise Failure("seen: %r" % (got,))
         if not all(path.startswith("/v2/watch") for path in old.asked):
             raise Failure("asked: %r" % old.asked)
 
 
 if __name__ == "__main__":
-    sys.exit(resume.main())
+    sys.exit(watch_rig.main())

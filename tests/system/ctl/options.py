@@ -8,7 +8,8 @@ import shutil
 import sys
 import tempfile
 
-from system.ctl.replay import DEAD, forks
+from lib import forks
+from system.ctl.client_rig import DEAD
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 SOURCE = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")

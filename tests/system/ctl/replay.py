@@ -41,7 +41,6 @@ deviations.json names the steps where the client differs on purpose, why, and wh
 one whose words come several times. A step that is `alone` needs a cluster of one member.
 """
 import argparse
-import base64
 import http.client
 import itertools
 import json
@@ -54,28 +53,20 @@ import sys
 import tempfile
 import threading
 import time
-from urllib.parse import quote, urlsplit
 
 from lib import forks, quick_passwords
-from lib.client import Client, ERRORS
 from lib.member import Member
 from lib.mock import Mock
 from lib.plain_program import plain_program
-from lib.ports import refusing_port
 from lib.relay import Relay
+from system.ctl.client_rig import DEAD, DEAD_PORT, PATIENCE_S, PATIENT, Api, Failure, Running
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-DEAD_PORT = refusing_port()
-DEAD = "http://127.0.0.1:%d" % DEAD_PORT
 FIRST_INDEX = 60  # beyond the small literal numbers in the cases, so that none of them is ever an index
-PATIENCE_S = 60.0
-# Options of a client: a busy machine may take longer than the two seconds of the default for any answer.
-PATIENT = ["--timeout", "%ds" % PATIENCE_S, "--total-timeout", "%ds" % (2 * PATIENCE_S)]
 # Lines of the recorded help that ours says in other words.
 REWORDED = re.compile(r"subcommands$|overall auth controls$|\$ set --|existing directory TTL$|"
                       r"backup an etcd directory$|^etcdctl backup$|Backup v3 backend data$")
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
-ROOT = {"Authorization": "Basic " + base64.b64encode(b"root:toor").decode()}
 # what a client says line by line of each member, and where it names those it knows of
 MEMBER_LINES = ("<id>: name=", "member <id> is healthy")
 MEMBERS_NAMED = ("got endpoints(", "Cluster-Endpoints: ", "cURL Command: ")
@@ -88,46 +79,6 @@ KINDS = {
     "port": r"\d+",
     "version": r"\d+(?:\.\d+)+",
 }
-
-
-class Failure(Exception):
-    pass
-
-
-class Api(Client):
-    """Requests of our own to the server under test."""
-
-    def __init__(self, url):
-        super().__init__(url, keep=True)
-        self.hostport = urlsplit(url).netloc
-
-    def ask(self, *request, **how):
-        try:
-            return super().ask(*request, **how)
-        except ERRORS:  # a kept connection may have been closed
-            return super().ask(*request, **how)
-
-    def applied(self):
-        return self.ask("GET", "/v2/keys/").headers["X-Raft-Index"]
-
-    def has(self):
-        """Which halves the server has."""
-        found = set()
-        if self.ask("GET", "/v2/auth/enable")[0] == 200:
-            found.add("auth")
-        return found
-
-    def clean(self, has):
-        if "auth" in has:
-            self.ask("DELETE", "/v2/auth/enable", headers=ROOT)
-            for kind, name in (("users", "user"), ("roles", "role")):
-                listed = self.ask("GET", "/v2/auth/" + kind).json.get(kind) or []
-                for one in listed:
-                    self.ask("DELETE", "/v2/auth/%s/%s" % (kind, quote(one[name])))
-        nodes = self.ask("GET", "/v2/keys/").json["node"].get("nodes") or []
-        for node in nodes:
-            if node["key"].startswith("/rc"):
-                self.ask("DELETE", "/v2/keys%s?recursive=true" % quote(node["key"]))
 
 
 class Scripted(Mock):
@@ -148,57 +99,6 @@ class Scripted(Mock):
         lines = ["HTTP/1.1 %d %s" % (status, reason), "Content-Length: %d" % len(body), "Connection: close"]
         lines += ["%s: %s" % (name, value.replace("<self>", self.url)) for name, value in headers.items()]
         request.wfile.write("\r\n".join(lines).encode() + b"\r\n\r\n" + body)
-
-
-class Running:
-    """A client process; its output is collected as it comes."""
-
-    def __init__(self, words, env, scratch, given):
-        self.process = subprocess.Popen(words, env=env, cwd=scratch, stdin=subprocess.PIPE if given is not None else subprocess.DEVNULL,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
-        self.text = {"out": b"", "err": b""}
-        self.grown = threading.Condition()
-        self.readers = []
-        for name, stream in (("out", self.process.stdout), ("err", self.process.stderr)):
-            reader = threading.Thread(target=self.read, args=(name, stream), daemon=True)
-            reader.start()
-            self.readers.append(reader)
-        if given is not None:
-            try:
-                self.process.stdin.write(given)
-                self.process.stdin.close()
-            except BrokenPipeError:
-                pass
-
-    def read(self, name, stream):
-        while True:
-            data = stream.read1(65536)
-            with self.grown:
-                self.text[name] += data
-                self.grown.notify_all()
-            if not data:
-                return
-
-    def await_lines(self, out, err):
-        with self.grown:
-            self.grown.wait_for(lambda: self.process.poll() is not None or
-                                (self.text["out"].count(b"\n") >= out and self.text["err"].count(b"\n") >= err), PATIENCE_S)
-
-    def finish(self):
-        """Exit status, out, err."""
-        try:
-            status = self.process.wait(PATIENCE_S)
-        except subprocess.TimeoutExpired:
-            status = "none after %d s" % PATIENCE_S
-            self.kill()
-        for reader in self.readers:
-            reader.join(PATIENCE_S)
-        return status, self.text["out"], self.text["err"]
-
-    def kill(self):
-        if self.process.poll() is None:
-            self.process.kill()
-            self.process.wait()
 
 
 def help_lines(text):

@@ -10,54 +10,15 @@ import subprocess
 import sys
 import tempfile
 import time
-from urllib.parse import parse_qs, urlencode, urlsplit
+from urllib.parse import parse_qs, urlsplit
 
-from lib.harness import run, wait_for
-from system.ctl.replay import Api, Failure, PATIENCE_S, PATIENT, Running, plain_program
-
-from lib.member import Member
+from lib.harness import wait_for
 from lib.mock import Mock
-from lib.relay import Relay
+from system.ctl.client_rig import PATIENCE_S, PATIENT, Failure, Running
+from system.ctl.watch_rig import COPSE, STOPS, Bench, main
 
-COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 WAITING = b"Waiting for the cluster to come back:"
 LOST = b"are no longer known"
-STOPS = b'Error:  sh exited with status 1 for the action %s of "%s", so exec-watch stops. The next start repeats this change.\n'
-
-
-class Bench:
-    """A server, links to it, a client that is ended when the test is over."""
-
-    def __init__(self, *flags):
-        self.server = Member(*flags, program=plain_program(COPSE)).start()
-        self.api = Api(self.server.url)
-        self.links, self.clients = [], []
-        self.scratch = tempfile.mkdtemp(prefix="copse-ctl-resume-")
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for client in self.clients:
-            client.kill()
-        for link in self.links:
-            link.close()
-        self.server.__exit__()
-        os.rmdir(self.scratch)
-
-    def link(self):
-        self.links.append(Relay(self.api.address))
-        return self.links[-1]
-
-    def client(self, endpoints, *words):
-        env = {k: v for k, v in os.environ.items() if not k.startswith(("ETCDCTL_", "COPSE_"))}
-        client = Running([COPSE, "--no-sync", "--endpoints", ",".join(endpoints)] + list(words), env, self.scratch, None)
-        self.clients.append(client)
-        return client
-
-    def set(self, key, *values):
-        for value in values:
-            self.api.ask("PUT", "/v2/keys" + key, urlencode({"value": value}))
 
 
 def await_text(client, name, text):
@@ -365,13 +326,6 @@ def test_reader_has_gone():
                 client.kill()
             if status != -signal.SIGPIPE:
                 raise Failure("%r: status %d" % (words, status))
-
-
-def main(tests=None):
-    if not os.access(COPSE, os.X_OK):
-        print("no program at " + COPSE)
-        return 77
-    return run(tests, jobs=4)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,7 @@ import sys
 import termios
 
 from lib.harness import Skipped, check_names
-from system.ctl.replay import DEAD
+from system.ctl.client_rig import DEAD
 
 WORDS = [os.environ["COPSE"], "--endpoints", DEAD, "-u", "someone", "get", "/k"]
 REFUSED = b": connection refused"

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow long
-"""The runs of syncs.py again, while each of their writes, syncs and renames fails in turn. The program must say so, and must not
+"""The cases of write_cases.py, while each of their writes, syncs and renames fails in turn. The program must say so, and must not
 report a success that is not true."""
 import collections
 import errno
@@ -10,8 +10,8 @@ import shutil
 import sys
 
 from lib.client import ERRORS
-from lib.harness import run
-from system.durable import fail_at_step, syncs
+from lib.harness import cases, run
+from system.durable import fail_at_step, write_cases
 from system.durable.bench import Bench, Traced
 from system.durable.disk import LEFTOVER, OPTIONAL, SILENT, is_excused
 from system.durable.system_calls import Call, needs_tracing
@@ -147,6 +147,5 @@ def test_another_thread_does_not_hide_the_file_of_a_fault(_):
 
 if __name__ == "__main__":
     needs_tracing()
-    cases = [f for name, f in {**vars(syncs), **globals()}.items() if name.startswith("test_")]
     with fail_at_step.compiled() as built:
-        sys.exit(run(cases, jobs=4, each=lambda: FailingBench(built)))
+        sys.exit(run(cases(write_cases) + cases(), jobs=4, each=lambda: FailingBench(built)))

@@ -8,12 +8,12 @@ import subprocess
 import sys
 import tempfile
 
+from lib.harness import cases, wait_for
+from system.ctl import watch_rig
+from system.ctl.client_rig import PATIENCE_S
+
 HERE = os.path.dirname(os.path.abspath(__file__))
 EXAMPLES = os.path.join(HERE, "..", "..", "..", "examples")
-from lib.harness import cases, wait_for
-from system.ctl import resume
-from system.ctl.replay import PATIENCE_S
-
 # A client with little patience, which uses no other endpoints than those it is given.
 CLIENT = """#!/bin/sh
 exec %s --no-sync --timeout 400ms "$@"
@@ -27,7 +27,7 @@ class Script:
         self.scratch = tempfile.TemporaryDirectory(prefix="copse-frozen-")
         client = self.path("client")
         with open(client, "w", encoding="utf-8") as f:
-            f.write(CLIENT % resume.COPSE)
+            f.write(CLIENT % watch_rig.COPSE)
         os.chmod(client, 0o700)
         env = dict(os.environ, COPSE=client, COPSE_URL=",".join(urls), COPSE_ENDPOINTS=",".join(urls), TTL="4", RUNS="1",
                    TMPDIR=self.scratch.name)
@@ -66,7 +66,7 @@ class Script:
 
 def frozen_from_the_start(*words):
     """Endpoints are tried in random order: with three frozen ones the first is seldom the good one."""
-    with resume.Bench() as b:
+    with watch_rig.Bench() as b:
         links = [b.link() for _ in range(3)]
         for link in links:
             link.freeze()
@@ -79,7 +79,7 @@ def frozen_from_the_start(*words):
 
 def frozen_while_it_waits(*words):
     key = "/k" if words == RELOAD else "/services/s/a"
-    with resume.Bench() as b:
+    with watch_rig.Bench() as b:
         links = [b.link(), b.link()]
         b.set(key, "one")
         with Script([link.url for link in links], *words) as script:
@@ -92,7 +92,7 @@ def frozen_while_it_waits(*words):
 
 def no_other_member(*words):
     """It says so."""
-    with resume.Bench() as b:
+    with watch_rig.Bench() as b:
         link = b.link()
         link.freeze()
         with Script([link.url], *words) as script:
@@ -101,7 +101,7 @@ def no_other_member(*words):
 
 def test_one_try_reaches_every_member():
     """work-queue claims its jobs in this way."""
-    with resume.Bench() as b:
+    with watch_rig.Bench() as b:
         links = [b.link() for _ in range(5)]
         for link in links:
             link.freeze()
@@ -139,4 +139,4 @@ CASES = [
 ]
 
 if __name__ == "__main__":
-    sys.exit(resume.main(cases() + CASES))
+    sys.exit(watch_rig.main(cases() + CASES))

@@ -7,36 +7,12 @@ import shlex
 import shutil
 import subprocess
 
-from system.templates.repository import main
-from system.push.sources import stored
-
 from lib.harness import needs
 from lib.member import Member
 from lib.plain_program import plain_program
-
-
-def write(home, files):
-    """A dict is a directory."""
-    home.mkdir(exist_ok=True)
-    for name, value in files.items():
-        if isinstance(value, dict):
-            write(home / name, value)
-        else:
-            (home / name).write_bytes(value if isinstance(value, bytes) else value.encode())
-
-
-def git(home, *words):
-    settings = "user.name=Ann", "user.email=ann@example.com", "protocol.file.allow=always"
-    return subprocess.run(["git", *(word for pair in settings for word in ("-c", pair)), *words], cwd=home, check=True, text=True,
-                          capture_output=True, env={"PATH": "/usr/bin:/bin:/usr/local/bin", "HOME": str(home)}).stdout.strip()
-
-
-def commit(home, files, subject="first"):
-    write(home, files)
-    git(home, "init", "-q")
-    git(home, "add", "-A")
-    git(home, "commit", "-q", "-m", subject)
-    return git(home, "rev-parse", "--short", "HEAD")
+from system.push.pushing import stored
+from system.push.work_tree import commit, git, write
+from system.templates.repository import main
 
 
 def refused(r, message, *words, **how):

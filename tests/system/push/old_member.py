@@ -4,12 +4,11 @@
 import pathlib
 import sys
 
-from checkouts import commit
-from sending import push
-
 from lib.cluster import Cluster
 from lib.harness import run
 from lib.released_program import released_program
+from system.push.pushing import push
+from system.push.work_tree import commit
 
 
 def test_old_member_is_named(program):

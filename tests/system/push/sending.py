@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # suites: address
 """sending.py [TEST...] - what `copse push` changes, and what it does when others write, or the server fails or refuses."""
-import contextlib
 import json
 import os
 import pty
@@ -9,45 +8,14 @@ import re
 import subprocess
 import sys
 
-from system.push.sources import save, stored
-
 from lib.client import Response
-from lib.harness import Skipped, needs, run
-from lib.member import Etcd, Member, Proxy, environment, free_url
+from lib.harness import Skipped, run
+from lib.member import Etcd, Member, environment
 from lib.mock import Mock
 from lib.plain_program import plain_program
+from system.push.middlemen import behind_tls_proxy, relay
+from system.push.pushing import push, save, stored
 from system.rollout.machines import on_a_terminal
-
-
-def push(m, tree, *flags, through=(), **how):
-    return m.ctl(*through, "push", "--format", "json", *flags, "-", "/web", input=json.dumps(tree), **how)
-
-
-@contextlib.contextmanager
-def relay(m, on_transaction):
-    """Gives the options of a client that reaches M through it. ON_TRANSACTION gets a function that passes the request on, and returns
-    the response, or None to drop the connection."""
-    def answer(request):
-        if request.command == "GET":
-            response = m.ask("GET", request.path, headers=dict(request.headers))
-        else:
-            response = on_transaction(lambda: m.ask(request.command, request.path, request.body))
-        if response:
-            request.reply(response.status, response.body, *((name, response.headers.get(name, "")) for name in ("ETag", "X-Etcd-Index")))
-    with Mock(answer) as server:
-        yield "--endpoints", server.url
-
-
-def behind_tls_proxy():
-    """Returns a member and a proxy, which have yet to start, and the options of a client that reaches the proxy over TLS."""
-    needs("openssl")
-    https, m = free_url().replace("http", "https"), Member()
-    certificate, key = m.dir + "/certificate", m.dir + "/key"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=test",
-                    "-addext", "subjectAltName=IP:127.0.0.1", "-out", certificate, "-keyout", key], capture_output=True, check=True)
-    p = Proxy("--cert-file", certificate, "--key-file", key, of=[m])
-    p.flags += ["--listen-client-urls", p.url + "," + https]
-    return m, p, ["--endpoints", https, "--ca-file", certificate]
 
 
 def test_only_differences_are_written():

@@ -11,6 +11,7 @@ import sys
 from lib.harness import run
 from lib.member import Member
 from lib.plain_program import plain_program
+from system.push.pushing import save, stored
 
 YAML = """# comment
 base: &base {host: a, port: 010}
@@ -100,20 +101,6 @@ REFUSED = [
     ("env", "A: 1", ":1: expected NAME=VALUE"),
     ("bin", b"x" * (10 << 20), "the limit is 4096 changes and 10485760 bytes"),
 ]
-
-
-def stored(m, key):
-    """The tree of the server, as nested dicts."""
-    def content(node):
-        return {n["key"].rpartition("/")[2]: content(n) for n in node.get("nodes", [])} if node.get("dir") else node["value"]
-    return content(m.node(key + "?recursive=true&hidden"))
-
-
-def save(m, name, content):
-    path = pathlib.Path(m.dir, name)
-    path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_bytes(content.encode() if isinstance(content, str) else content)
-    return str(path)
 
 
 def assert_refused(m, message, *words):

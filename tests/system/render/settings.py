@@ -7,13 +7,12 @@ import shlex
 import signal
 import subprocess
 
-from system.templates.repository import main
-from system.pull.machine import Machine, content
-from system.push.checkouts import write
-
 from lib.background import Background
 from lib.harness import Skipped, wait_for
 from lib.member import PATIENT, environment
+from system.pull.machine import Machine, content
+from system.push.work_tree import write
+from system.templates.repository import main
 
 PULL = "pull", "--config-file", "web.yaml"
 BY_HOST = """key: "@/{host}/base"

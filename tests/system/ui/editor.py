@@ -3,12 +3,11 @@
 """editor.py [TEST...] - the editor of the web page, and what the page shows and offers before a click."""
 import sys
 
-from machines import report, store
-from tab import Tab, go, look_at, main, put
-from trouble import sign_in
+from tab import Tab, go, look_at, main, put, sign_in
 
 from lib.harness import wait_for
 from lib.member import Member
+from system.ui.machine_reports import report, store
 
 FILE = "".join("setting_%d = %s\n" % (n, "value " * (40 if n == 5 else 1)) for n in range(1, 172))
 TEXT, NUMBERS = "document.querySelector('textarea')", "document.querySelector('.numbers')"

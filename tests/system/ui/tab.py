@@ -78,6 +78,13 @@ def look_at(page, name):
         assert page.run("[...document.querySelectorAll('html, main, #panel, dialog')].every(e => e.scrollWidth <= e.clientWidth)"), (name, width)
 
 
+def sign_in(page, user, password):
+    page.type(user)
+    page.press("Tab")
+    page.type(password)
+    page.press("Enter")
+
+
 def main(*tests_and_names):
     """As harness.run, with one browser for all."""
     global BROWSER

@@ -12,7 +12,7 @@ import pathlib
 import shutil
 import sys
 
-from tab import Tab, fill, go, look_at, main, put, show_short_lived
+from tab import Tab, fill, go, look_at, main, put, show_short_lived, sign_in
 
 from lib.client import JSON
 from lib.cluster import Cluster
@@ -106,13 +106,6 @@ def test_background_tabs_are_silent():
         tabs[0].page.wait_text("k2")
         for tab in tabs:
             tab.__exit__(None)
-
-
-def sign_in(page, user, password):
-    page.type(user)
-    page.press("Tab")
-    page.type(password)
-    page.press("Enter")
 
 
 def test_hidden_tabs_ask_nothing():

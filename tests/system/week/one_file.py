@@ -1,15 +1,13 @@
 #!/usr/bin/env python3
 # suites: slow
 """doc/one-file.md, as it is typed. Scripts stand in for ssh and systemd."""
-import os
-import pathlib
 import sys
 
-from lib import page, quick_passwords
-from lib.harness import PATIENCE_S, Skipped, run, wait_for
+from lib import quick_passwords
+from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
+from system.week.one_file_page import MACHINES, type_page
 
-MACHINES = {"web%d" % n: "10.0.0.1%d" % n for n in range(1, 6)}
 APP = """#!/bin/sh
 trap 'kill $!; exit 0' TERM
 cat /etc/app.conf
@@ -17,13 +15,6 @@ sleep 3600 &
 echo $$ >"$2"
 wait
 """
-
-
-def type_page(directory, env):
-    steps = page.steps_of(pathlib.Path(os.environ["TOP_SRCDIR"], "doc/one-file.md").read_text(encoding="utf-8"))
-    outputs, ended = page.outputs_of(steps, directory, env, page.SamePorts(), 3 * PATIENCE_S)
-    wrong = [(step.command, output) for step, output in page.wrong_steps(steps, outputs)]
-    assert ended and not wrong, wrong
 
 
 def test_the_page_works_as_typed(lan):

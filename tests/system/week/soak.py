@@ -24,7 +24,7 @@ import time
 
 from lib.harness import Skipped
 from lib.lan import Impossible, Lan
-from system.week import week
+from system.week import company_jobs
 from system.week.company import BALANCERS, CI, MEMBERS, ROOT, Company
 
 CHANGE_EVERY_S = 5
@@ -85,10 +85,10 @@ def faults(company):
             "unplug a third of the machines": lambda: unplug([machines[name] for name in company.pulls[::3]]),
             "freeze the leader": lambda: freeze(company.leader(), "copse"),
             "kill a backend": lambda: kill(company, machines["app2"]),
-            "replace m3": lambda: week.replace_a_member(company),
+            "replace m3": lambda: company_jobs.replace_a_member(company),
             "unplug the leader": lambda: unplug([company.leader()]),
             "kill prod/lb4": lambda: kill(company, machines["prod/lb4"]),
-            "renew the certificates": lambda: week.renew_certificates(company),
+            "renew the certificates": lambda: company_jobs.renew_certificates(company),
             "unplug all members": lambda: unplug([machines[name] for name in MEMBERS]),
             "edit a file": edit_a_file}
 
@@ -114,7 +114,7 @@ def make_changes(company, end, stop):
         begin = time.monotonic()
         if begin > end or stop.is_set():
             break
-        week.write_release(company, release)
+        company_jobs.write_release(company, release)
         company.lan.write("repo/prod.yaml", "site: {name: prod, port: %d}\n" % (8088 if kind == "bad" else 8080))
         company.lan.write("repo/ballast", random.randbytes(256 << 10).hex())
         done = company.lan.sh(CI + "; " + command)
@@ -147,8 +147,8 @@ def judge(samples):
 def soak(company, options):
     for host in MEMBERS.values():
         company.lan.write(host + "/etc/default/copse", "COPSE_SNAPSHOT_COUNT=1000\n")
-    week.set_up(company)
-    week.deliver(company)
+    company_jobs.set_up(company)
+    company_jobs.deliver(company)
     company.type("copse history --keep 90d --max-bytes 4M /cfg", ROOT)
     for n in range(len(company.pulls) + 1, options.machines + 1):
         report = "prod/web%d" % n
@@ -171,9 +171,9 @@ def soak(company, options):
     print("changes:", ", ".join("%d %s with status %d" % (n, *key) for key, n in sorted(jobs[0].result().items())))
     jobs[1].result()
     company.lan.write("repo/prod.yaml", "site: {name: prod}\n")
-    week.write_release(company, 1)
+    company_jobs.write_release(company, 1)
     company.push("the end", options="")
-    week.all_serve(company, 1)
+    company_jobs.all_serve(company, 1)
     return grown
 
 

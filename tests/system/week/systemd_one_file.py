@@ -1,7 +1,7 @@
 """The part `one-file` of tools/try-systemd: doc/one-file.md, as it is typed."""
 import os
 
-from system.week.one_file import MACHINES, type_page
+from system.week.one_file_page import MACHINES, type_page
 from system.week.systemd_machines import INSTALL, eventually, on, reboot, run_steps, ssh, write
 
 APP_UNIT = """[Service]

@@ -1,0 +1,256 @@
+"""Each way in which copse writes to the disk. syncs.py runs these cases, and errors.py repeats them with a disk that fails."""
+import hashlib
+import os
+
+from lib.cluster import FAST
+from lib.member import Member, copse, free_url
+from system.admin.etcd_samples import unpack
+from system.durable.claims import SEGMENT_HEAD_BYTES
+from system.pull.machine import Machine
+
+COPSE = os.environ["COPSE"]
+STATE = ".dest.copse/"
+
+
+# --- the server ---------------------------------------------------------------------------------
+
+def starts(*flags):
+    def life(m):
+        m.launch(None, *flags).logs("server.serving")
+        m.write()
+    return life
+
+
+def files_of(bench, pattern):
+    return sorted(str(path.relative_to(bench.home)) for path in bench.home.glob(pattern))
+
+
+def restore(bench, m, *options):
+    backup = str(bench.top / "backup")
+    with Member() as old:
+        old.ctl("backup", backup)
+    status, text = copse("restore", backup, "--data-dir", m.data, "--name", m.name, "--initial-advertise-peer-urls", m.peer, *options)
+    assert status == 0, text
+
+
+def test_segments_and_snapshots(bench):
+    def fills_the_log(m):
+        m.launch(None, "--snapshot-count", "1").logs("server.serving")
+        m.logs("snapshot.taken")
+        for size in 2000, 10_000, 1_100_000:  # each needs a snapshot, and the last one needs the next segment
+            m.write(size)
+            m.logs("snapshot.taken index=%d " % m.last_entry)
+        m.logs("wal.purged")
+
+    m = bench.new_member()
+    bench.serve(fills_the_log, m)
+    bench.has_seen("founding", "vote at the start", "entries at the start", "write", "snapshot")
+    bench.has_seen("remove data/member/wal/0000000000000001-0000000000000001.wal", "push data/member/wal/0000000000000002.tmp")
+    newest = files_of(bench, "data/member/snap/*.jsonl")[-1]
+    os.truncate(bench.home / newest, 100)
+    bench.serve(starts(), m, doubts=[files_of(bench, "data/member/wal/*.wal")[-1], "data/member/wal"])
+    bench.has_seen("rename %s %s" % (newest, newest.replace(".jsonl", ".bad")))
+
+
+def first_election(bench, is_candidate):
+    """Of two founders, the one with the lower id is the candidate. An id is the hash of the peer URL and the cluster's token."""
+    def life(m):
+        cluster = "data=%s,peer=%s" % (m.peer, peer.peer)
+        peer.launch(cluster)
+        try:
+            m.launch(cluster).until(m.is_healthy, "there is no leader")
+            m.write()
+        finally:
+            peer.kill()
+
+    flags = "--election-timeout", "50000"
+    m, peer = bench.new_member(*flags), bench.new_member(*flags, name="peer", member=Member)
+    m.peer, peer.peer = sorted((m.peer, peer.peer), key=lambda url: hashlib.sha1((url + "etcd-cluster").encode()).digest(),
+                               reverse=not is_candidate)
+    bench.serve(life, m)
+    bench.has_seen("founding", "write")
+
+
+def test_candidate(bench):
+    first_election(bench, True)
+    bench.has_seen("own vote")
+
+
+def test_voter(bench):
+    first_election(bench, False)
+    bench.has_seen("vote", "entry")
+
+
+def test_installed_snapshot(bench):
+    """The log of a restored member begins with a snapshot, so a new member needs that snapshot."""
+    def life(m):
+        leader.start()
+        try:
+            m.launch("peer=%s,data=%s" % (leader.peer, m.peer), "--initial-cluster-state", "existing").logs("install.done")
+            m.until(m.is_healthy, "the new member does not catch up")
+        finally:
+            leader.kill()
+
+    leader, m = bench.new_member(*FAST, name="peer", member=Member), bench.new_member(*FAST)
+    restore(bench, leader)
+    with leader:
+        leader.ctl("member", "add", "data", m.peer)
+    bench.serve(life, m)
+    bench.has_seen("snapshot", "entry")
+    bench.serve(starts("--force-new-cluster"), m)
+    bench.serve(starts(), m, doubts=["data/member/snap"])
+    bench.has_seen("rename data/member/forced.new data/member/forced", "remove data/member/forced")
+
+
+def test_start_after_a_crash_between_snapshot_and_mark(bench):
+    m = bench.new_member()
+    cluster = "data=%s,absent=%s" % (m.peer, free_url())
+    restore(bench, m, "--initial-cluster", cluster)
+    with open(bench.home / files_of(bench, "data/member/wal/*.wal")[0], "r+b") as segment:
+        segment.seek(SEGMENT_HEAD_BYTES)
+        segment.write(bytes(1000))
+    bench.serve(lambda m: m.launch(cluster).logs("server.serving"), m)
+    bench.has_seen("mark at the start")
+
+
+def test_other_files_of_a_member(bench):
+    m = bench.new_member("--wal-dir", "wal-dir", "--url-file", "url", "--audit-log", "audit.log", "--peer-auto-tls")
+    m.peer = m.peer.replace("http:", "https:")
+    (bench.home / "data/member").mkdir(parents=True)
+    (bench.home / "data/member/restore-id").write_text("0123456789abcdef\n", encoding="ascii")
+    bench.serve(starts(), m)
+    bench.has_seen("link wal-dir data/member/wal", "remove data/member/restore-id", "rename url.new url", "create data/fixtures/peer/key.pem.new")
+
+
+def test_discovery_and_proxy(bench):
+    def discovers(m):
+        m.launch(service.ask("GET", "/new?size=1").text).logs("server.serving")
+
+    def proxies(m):
+        # The file appears during the start, when SIGTERM would still end the proxy before it has synced the directory.
+        m.launch("default=" + service.peer, "--proxy", "on").logs("server.serving")
+        m.until((bench.home / "proxy/proxy/cluster").exists, "the proxy saves no members")
+
+    with Member() as service:
+        m = bench.new_member()
+        m.cluster_flag = "--discovery"
+        bench.serve(discovers, m)
+        bench.serve(proxies, bench.new_member(name="proxy"))
+    bench.has_seen("rename data/discovery.new data/discovery", "remove data/discovery", "create proxy/proxy/cluster.new")
+
+
+# --- commands -----------------------------------------------------------------------------------
+
+def test_backup_and_restore(bench):
+    with Member() as m:
+        m.put("/a")
+        bench.run(*m.ctl_words("backup", "backup.jsonl"))
+        bench.run(COPSE, "backup", "--data-dir", m.data, "--backup-dir", "copies/one", "--backup-wal-dir", "copies/log")
+    bench.run(COPSE, "restore", "backup.jsonl", "--data-dir", "restored")
+    bench.has_seen("rename backup.jsonl.part backup.jsonl", "rename copies/one/member.part copies/one/member", "remove copies/log/log.part",
+                   "rename restored/member.part restored/member")
+
+
+def test_backup_keeps_a_higher_index(bench):
+    with Member() as m:
+        (bench.home / "backup.jsonl").write_bytes(m.ask("GET", "/v2/backup").body.replace(b',"index":', b',"index":9', 1))
+        bench.run(*m.ctl_words("backup", "backup.jsonl"))
+    bench.has_seen("rename backup.jsonl backup.jsonl.kept", "rename backup.jsonl.part backup.jsonl")
+
+
+def test_move_from_etcd(bench):
+    etcd = unpack("cluster-3.4", bench.top)
+    bench.run(COPSE, "backup", "--data-dir", etcd + "/m1", "--backup-dir", "copy")
+    bench.run(COPSE, "restore", "copy", "--as-member", etcd + "/m2", "--data-dir", "moved")
+    bench.has_seen("rename copy/member.part copy/member", "rename moved/member.part moved/member")
+
+
+def test_init(bench):
+    bench.run(COPSE, "init", "cluster", "m1=127.0.0.1")
+    bench.run(COPSE, "init", "cluster", "m2=127.0.0.2")
+    bench.run(COPSE, "init", "--renew", "cluster")
+    bench.run(COPSE, "init", "cluster", "--rebuild", "m2=127.0.0.3")
+    bench.has_seen("create cluster", "create cluster/m2", "create cluster/admin/ca-key.pem.new")
+
+
+def test_index_file(bench):
+    with Member() as m:
+        for value in "12":
+            m.put("/w/" + value, value)
+        (bench.home / "index").write_text("%d %s\n" % (m.index() - 2, m.ask("GET", "/v2/keys/").headers["X-Etcd-Cluster-Id"]), encoding="ascii")
+        bench.run(*m.ctl_words("exec-watch", "-r", "--index-file", "index", "/w", "--", "sh", "-c", "exit $((ETCD_WATCH_VALUE - 1))"), status=1)
+    bench.has_seen("rename index.new index")
+
+
+# --- pull ---------------------------------------------------------------------------------------
+
+def tree_of(value):
+    return {"a": value, "same": "1", "d": {"b": value}, value: {"c": "1"}}
+
+
+def puller(bench, m, *options):
+    def pull(content, *more, **how):
+        m.replace(content)
+        bench.run(*m.ctl_words("pull", "--reload", ":", *options, *more, "/web", "dest"), **how)
+    return pull
+
+
+def changes(pull, content_of):
+    """A first content that its check refuses, one that stays, and the same for a change."""
+    pull(content_of("bad"), "--check", "false", status=6)
+    pull(content_of("one"))
+    pull(content_of("two"), "--check", ":")
+    pull(content_of("bad"), "--check", "false", status=6)
+
+
+def test_pull_of_a_file(bench):
+    health = "--bake", "0", "--health", "! grep -q bad dest"
+    with Machine() as m:
+        pull = puller(bench, m)
+        changes(pull, str)
+        pull("three", *health)
+        pull("bad", *health, status=6)
+        pull("four", "--check", "echo >>{}")
+    bench.has_seen(*(call.replace("~/", STATE) for call in (
+        "rename ~/new/dest dest", "rename ~/old dest", "rename dest ~/new/dest", "write ~/marks", "rename ~/candidate ~/way-back",
+        "rename ~/rights.new ~/rights", "remove ~/way-back")))
+
+
+def test_pull_goes_back_to_no_file(bench):
+    with Machine() as m:
+        puller(bench, m)("bad", "--bake", "0", "--health", "! test -e dest", status=6)
+    bench.has_seen("rename dest %snew/dest" % STATE)
+
+
+def test_pull_of_a_directory(bench):
+    with Machine() as m:
+        pull = puller(bench, m)
+        changes(pull, tree_of)
+        pull(tree_of("bad"), "--check", "echo >>dest/same; false", status=6)
+        pull(tree_of("three"), "--check", "echo >>{}/d/b")
+    bench.has_seen("rename %snew/dest dest" % STATE, "create dest/same")
+
+
+def test_pull_in_place(bench):
+    with Machine() as m:
+        pull = puller(bench, m, "--in-place")
+        changes(pull, tree_of)
+        pull(tree_of("three"), options=("-e", "inject=linkat:error=EPERM"))
+        pull(tree_of("bad"), "--check", "mkdir dest/bad/foreign; false", status=6)
+    bench.has_seen("remove dest/one/c", "create %sold" % STATE, "rename dest/.copse-draft dest/a", "remove dest/bad/c")
+
+
+def test_pull_moves_its_state(bench):
+    with Machine() as m:
+        pull = puller(bench, m)
+        pull(tree_of("one"))
+        pull(tree_of("one"), "--state-dir", "state")
+    bench.has_seen("rename state/%sdestination.new state/%sdestination" % (STATE, STATE), "remove %smarks" % STATE)
+
+
+def test_pull_of_live_inputs(bench):
+    with Machine() as m:
+        for value in "12":
+            m.store({"a": value}, "/pool")
+            puller(bench, m)({"v": "1"}, "--live", "pool=/pool", "--format", "json", "--bake", "0", "--health", ":")
+    bench.has_seen("rename %slive.new %slive" % (STATE, STATE))
