@@ -176,10 +176,11 @@ def a_backup_that_fails_raises_an_alert():
     eventually(alert_fires("CopseTimerFailed"))
 
 
-run_steps([the_guide_works_as_typed, secrets_are_for_their_owner_alone, the_timers_run, prometheus_sees_the_members,
-           a_port_that_is_taken_fails_the_trial, nginx_starts_although_a_bad_change_is_stored, the_alert_fires_and_ends,
-           nginx_starts_after_a_power_cut_during_a_check, nginx_starts_after_such_a_power_cut_without_servers,
-           a_pull_that_is_stopped_goes_back_from_its_trial, a_daemon_that_a_locked_reload_starts_outlives_pull, logs_are_rotated,
-           a_machine_takes_at_boot_what_it_has_missed, a_member_that_was_an_open_server_warns, all_come_back_after_a_reboot,
-           no_reload_has_waited_for_its_own_unit, a_backup_that_fails_raises_an_alert],
-          ("m1", "test1", "web1", "web2", "ops"))
+if __name__ == "__main__":
+    run_steps([the_guide_works_as_typed, secrets_are_for_their_owner_alone, the_timers_run, prometheus_sees_the_members,
+               a_port_that_is_taken_fails_the_trial, nginx_starts_although_a_bad_change_is_stored, the_alert_fires_and_ends,
+               nginx_starts_after_a_power_cut_during_a_check, nginx_starts_after_such_a_power_cut_without_servers,
+               a_pull_that_is_stopped_goes_back_from_its_trial, a_daemon_that_a_locked_reload_starts_outlives_pull, logs_are_rotated,
+               a_machine_takes_at_boot_what_it_has_missed, a_member_that_was_an_open_server_warns, all_come_back_after_a_reboot,
+               no_reload_has_waited_for_its_own_unit, a_backup_that_fails_raises_an_alert],
+              ("m1", "test1", "web1", "web2", "ops"))

@@ -29,4 +29,5 @@ def a_machine_boots_without_the_server() -> None:
     on("web1", HAS_LOADED_THE_FILE)
 
 
-run_steps([the_page_works_as_typed, a_machine_boots_without_the_server], ("m1", *MACHINES))
+if __name__ == "__main__":
+    run_steps([the_page_works_as_typed, a_machine_boots_without_the_server], ("m1", *MACHINES))

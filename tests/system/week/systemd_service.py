@@ -170,6 +170,7 @@ def another_program_or_a_hook_never_runs():
     on("m3", "test ! -e /run/hook && test ! -e /var/lib/copse/member")
 
 
-run_steps([hosts_are_installed, five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
-           planted_links_get_nothing_of_root, a_failed_start_is_reported, damaged_data_in_a_restart_loop_is_replaced,
-           another_program_or_a_hook_never_runs], FIVE)
+if __name__ == "__main__":
+    run_steps([hosts_are_installed, five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
+               planted_links_get_nothing_of_root, a_failed_start_is_reported, damaged_data_in_a_restart_loop_is_replaced,
+               another_program_or_a_hook_never_runs], FIVE)

@@ -105,5 +105,6 @@ def the_old_settings_keep_working():
     assert sh("copse ls /upgraded").count("/upgraded/m") == 3
 
 
-run_steps([the_old_version_delivers, members_are_upgraded_one_at_a_time, the_new_client_tries_a_change_on_the_old_machine,
-           the_machine_is_upgraded_without_a_reload, the_old_settings_keep_working], ("m1", "web1"))
+if __name__ == "__main__":
+    run_steps([the_old_version_delivers, members_are_upgraded_one_at_a_time, the_new_client_tries_a_change_on_the_old_machine,
+               the_machine_is_upgraded_without_a_reload, the_old_settings_keep_working], ("m1", "web1"))
