@@ -1,6 +1,6 @@
 /* The two wordings of messages. Under the names etcd and etcdctl, the program words its errors as
  * those programs do, because scripts match them. Under any other name, it uses plain words.
- * The voice chooses only words: session_is_etcdctl tells where a command behaves differently. */
+ * In a client it chooses only words: session_is_etcdctl tells where the behaviour differs. */
 #pragma once
 
 enum voice { VOICE_PLAIN, VOICE_ETCD };

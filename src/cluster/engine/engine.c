@@ -217,7 +217,7 @@ static void end_if_data_is_lost(const struct engine *e)
                               "is new: it has lost its data and could vote twice"),
               LOG_S("do", "move this directory away. Then put the member's data back, or correct "
                           "--data-dir; or else remove the member, and add it again"));
-    _exit(EXIT_FAILURE);
+    _exit(e->conf.lost_data_status != 0 ? e->conf.lost_data_status : EXIT_FAILURE);
 }
 
 /* An excluded member does not stand for election. */

@@ -60,9 +60,9 @@ static const struct command_member *find_id(const struct remote_members *r, uint
     return NULL;
 }
 
-static int bootstrapped(uint64_t id, struct span name, struct err *e)
+static int bootstrapped(int code, uint64_t id, struct span name, struct err *e)
 {
-    return err_set(e, ERR_FOREIGN,
+    return err_set(e, code,
                    "member %" PRIx64 " has already been bootstrapped, but its data directory is "
                    "empty: it has lost its data and could vote twice. Put its data back; or on "
                    "another member: copse member remove %" PRIx64 ", then copse member add %.*s "
@@ -91,7 +91,7 @@ int remote_members_may_found(const struct remote_members *r, struct span from,
                        "member add %.*s URL there, and start with --initial-cluster-state=existing",
                        self->id, r->cluster_id, (int)from.len, from.ptr, (int)self->name.len,
                        self->name.ptr);
-    return m->n_client_urls > 0 ? bootstrapped(self->id, self->name, e) : 0;
+    return m->n_client_urls > 0 ? bootstrapped(ERR_USAGE, self->id, self->name, e) : 0;
 }
 
 int remote_members_may_join(const struct remote_members *r, struct span from,
@@ -116,7 +116,7 @@ int remote_members_may_join(const struct remote_members *r, struct span from,
     /* Let in before: the cluster may have changed since, or who answers may be behind. */
     if (own->id == log_of)
         return 0;
-    return own->n_client_urls > 0 ? bootstrapped(own->id, self->name, e) : 0;
+    return own->n_client_urls > 0 ? bootstrapped(ERR_FOREIGN, own->id, self->name, e) : 0;
 }
 
 int remote_members_first_to_join(const struct remote_answer *said, unsigned n,

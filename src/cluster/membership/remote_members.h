@@ -21,9 +21,9 @@ int remote_members_parse(struct remote_members *r, struct span body, uint64_t cl
                          struct err *e) CP_MUST_CHECK;
 void remote_members_fini(struct remote_members *r);
 
-/* May SELF found the cluster, when one that answers says R? It may not when that belongs to another
- * cluster, or knows a member of this id that has been at work, or none any more. FROM: who
- * answered. 0 or ERR_FOREIGN. */
+/* Whether SELF may found the cluster, if the member at FROM responds with R. ERR_USAGE: a member
+ * with this id has been at work, so SELF has lost its data. ERR_FOREIGN: R is another cluster, or
+ * has removed SELF. */
 int remote_members_may_found(const struct remote_members *r, struct span from,
                              const struct initial_cluster *f, const struct founder *self,
                              struct err *e) CP_MUST_CHECK;

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/voice.h"
 #include "server/serve/discover.h"
 #include "server/serve/secure.h"
 #include "storage/disk/advice.h"
@@ -16,9 +17,11 @@
 
 #define JOIN_PATIENCE_MS 20000 /* for the members that know a new one */
 #define JOIN_RETRY_MS    500
-#define TO_BEGIN_AGAIN   "if you wiped all members to begin again, set initial-cluster-state to new"
 #define TO_FOUND         "to found a new cluster instead, start the first member without --join"
 #define JOIN_REMIND_MS   60000 /* between two lines of the log that say the same */
+#define TO_BEGIN_AGAIN                                                                             \
+    "if most have lost their data, see repair.md; if you wiped all members to begin again, set "   \
+    "initial-cluster-state to new"
 
 _Static_assert(OPTIONS_URLS <= LIMIT_MEMBERS, "all of --join can be asked");
 
@@ -148,6 +151,11 @@ bool bootstrap_would_found_alone(const struct bootstrap *b, const struct options
     return b->initial.n == 1 && is_new(o) && o->discovery[0] == '\0' && o->discovery_srv[0] == '\0';
 }
 
+bool bootstrap_forbids_retry(const struct options *o)
+{
+    return is_new(o) && voice_get() != VOICE_ETCD;
+}
+
 /* ---- the others ---- */
 
 static unsigned ask_others(const struct bootstrap *b, struct join_answer *answers)
@@ -171,7 +179,7 @@ static void answers_free(struct join_answer *answers)
     mem_free(answers);
 }
 
-static int found(struct bootstrap *b, struct err *e)
+static int found(struct bootstrap *b, const struct options *o, struct err *e)
 {
     const struct founder *self = &b->self;
     struct join_answer *answers = answers_new();
@@ -182,6 +190,8 @@ static int found(struct bootstrap *b, struct err *e)
             rv =
                 remote_members_may_found(&answers[i].remote, answers[i].from, &b->initial, self, e);
     answers_free(answers);
+    if (rv == ERR_USAGE && !bootstrap_forbids_retry(o))
+        rv = e->code = ERR_FOREIGN;
     b->cluster_id = b->initial.cluster_id;
     b->member_id = self->id;
     b->n_founders = b->initial.n;
@@ -220,11 +230,11 @@ static int be_let_in(struct bootstrap *b, const struct options *o, uint64_t log_
     uint64_t end_ns = clock_mono_ns(&clock_system) + JOIN_PATIENCE_MS * (uint64_t)NS_PER_MS;
     if (b->n_others == 0)
         return err_set(e, ERR_USAGE,
-                       "--initial-cluster-state=existing, but %s has no data. If it is lost, "
-                       "restore a backup with copse restore (from etcd: with --as-member). "
-                       "--initial-cluster names no other member to ask, so to join a cluster, "
-                       "start with what copse member add prints. To begin with an empty store, "
-                       "set initial-cluster-state to new",
+                       "--initial-cluster-state=existing, but %s has no data. If it is lost, run "
+                       "copse service restore BACKUP. Without systemd, run copse restore as the "
+                       "server's user (from etcd: with --as-member). --initial-cluster names no "
+                       "other member to ask, so to join, use copse member add. For an empty store "
+                       "without passwords, set initial-cluster-state to new",
                        o->data_dir);
     for (bool said = false;; said = true) {
         int rv = ask_to_join(b, log_of, e);
@@ -318,7 +328,7 @@ static int found_or_join(struct bootstrap *b, const struct options *o,
         options_log_join(o);
         rv = wait_until_added(b, o, systemd, log_of, e);
     } else {
-        rv = is_new(o) ? found(b, e) : be_let_in(b, o, log_of, e);
+        rv = is_new(o) ? found(b, o, e) : be_let_in(b, o, log_of, e);
     }
     if (rv != 0) {
         blame_list(o, e);

@@ -201,6 +201,7 @@ static int start_engine(struct server *s, struct err *e)
                                .n_founders = b->n_founders,
                                .founders = b->founders,
                                .force_new = forces,
+                               .lost_data_status = bootstrap_forbids_retry(o) ? EXIT_USAGE : 0,
                                .check_members = forces               ? check_force
                                                 : b->answers != NULL ? check_list
                                                                      : NULL,

@@ -29,6 +29,8 @@ struct engine_conf {
     /* Of the members that the directory knows, only this one is left: it goes on alone with the
      * data. */
     bool force_new;
+    /* The process exits with this status if the others show that this member has lost its data. */
+    int lost_data_status; /* 0: EXIT_FAILURE */
     /* Called at the start with the members that the directory knows, before an entry is added to
      * the log. An error fails the start. May be NULL. */
     int (*check_members)(void *ctx, const struct member_table *members, struct err *e);

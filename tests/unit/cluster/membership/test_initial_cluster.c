@@ -292,7 +292,9 @@ TEST(verdict, .times = CP_COUNT(verdicts))
     int rv = verdicts[_i].join
                  ? remote_members_may_join(&r, SPAN("http://a:1"), &f.founders[1], 0, &id, &e)
                  : remote_members_may_found(&r, SPAN("http://a:1"), &f, &f.founders[1], &e);
-    int refusal = strcmp(verdicts[_i].what, "not added") == 0 ? ERR_NOT_FOUND : ERR_FOREIGN;
+    int refusal = strcmp(verdicts[_i].what, "not added") == 0 ? ERR_NOT_FOUND
+                  : strcmp(verdicts[_i].what, "wiped") == 0   ? ERR_USAGE
+                                                              : ERR_FOREIGN;
     if (verdicts[_i].error == NULL)
         ck_assert_msg(rv == 0, "%s: %s", verdicts[_i].what, e.text);
     else
