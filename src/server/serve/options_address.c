@@ -13,6 +13,7 @@
 /* The port of 127.0.0.1 on which this member would also serve clients. */
 struct loopback {
     unsigned port;
+    unsigned peer_port;   /* this member's, if its own address is on loopback; otherwise 0 */
     bool may_be_anothers; /* a member at 127.0.0.1 may need it, and may start later */
 };
 
@@ -96,22 +97,28 @@ static int take_address(struct options *o, struct member_address *a, struct err 
 }
 
 /* Notes whether the member with this peer URL may need the port. `client_port` is 0 unless the list
- * gives it. The usual client ports count in any case. */
+ * gives it. The usual client ports count in any case. Members of one host that share a peer port
+ * differ by their addresses, so they probably share the client port too. */
 static void note_member(struct loopback *loopback, const struct options *o, struct span url,
                         unsigned client_port)
 {
     struct peer_url parts = peer_url_split(url);
-    uint64_t port = loopback->port, peer_port;
+    uint64_t port = loopback->port, peer_port = 0;
 
     if ((!span_eq(parts.host, SPAN("127.0.0.1")) && !span_eq_nocase(parts.host, "localhost")) ||
         peer_url_same(url, span_of(o->initial_advertise_peer_urls)))
         return;
+
+    bool has_peer_port = num_u64(parts.port, &peer_port);
+
+    if (has_peer_port && client_port == 0 && peer_port == loopback->peer_port)
+        client_port = loopback->port;
     if (port == MEMBER_CLIENT_PORT || port == client_port ||
-        (num_u64(parts.port, &peer_port) && (port == peer_port || port + 1 == peer_port)))
+        (has_peer_port && (port == peer_port || port + 1 == peer_port)))
         loopback->may_be_anothers = true;
 }
 
-/* Leaves `a` alone if the member is written as a URL. */
+/* The client port of the zeroed `a` stays 0 if `member` gives only a peer port. */
 static int add_peer_url(struct buf *url, struct member_address *a, struct span member, bool tls,
                         struct err *e)
 {
@@ -125,6 +132,8 @@ static int add_peer_url(struct buf *url, struct member_address *a, struct span m
     bool names_peer_port = a->ports[CLIENT_PORT] == MEMBER_CLIENT_PORT + 1 &&
                            span_eq(span_from(member, member.len - strlen(":2380")), SPAN(":2380"));
     member_address_url(url, a, names_peer_port ? CLIENT_PORT : PEER_PORT, tls);
+    if (names_peer_port)
+        a->ports[CLIENT_PORT] = 0;
     return 0;
 }
 
@@ -188,6 +197,9 @@ int options_take_addresses(struct options *o, struct err *e)
     int rv = o->address[0] != '\0' ? take_address(o, &a, e) : 0;
     struct loopback loopback = {.port = a.ports[CLIENT_PORT]};
 
+    if ((a.address_bytes == sizeof(struct in_addr) && a.address[0] == IN_LOOPBACKNET) ||
+        strcmp(a.host, "::1") == 0)
+        loopback.peer_port = a.ports[PEER_PORT];
     if (rv == 0 && o->join[0] != '\0')
         rv = take_join(o, &loopback, e);
     else

@@ -100,6 +100,12 @@ static const struct {
     {{"--address=10.0.0.1:7001", "--join=localhost:4001:7001"}, false},
     {{"--address=10.0.0.1:7000", "--join=http://127.0.0.1:7001"}, false},
     {{"--address=10.0.0.1:7000", "--initial-cluster=a=http://localhost:7001"}, false},
+    {{"--address=127.0.0.2:4001:7001", "--initial-cluster=a=http://127.0.0.1:7001"}, false},
+    {{"--address=[::1]:4001:7001", "--join=http://localhost:7001"}, false},
+    {{"--address=127.0.0.2:4001:2380", "--join=localhost:2380"}, false},
+    {{"--address=127.0.0.2:4001:7001", "--join=127.0.0.1:4002:7001"}, true},
+    {{"--address=127.0.0.2:4001:7001", "--initial-cluster=a=http://127.0.0.1:7002"}, true},
+    {{"--address=10.0.0.1:4001:7001", "--initial-cluster=a=http://127.0.0.1:7001"}, true},
 };
 
 TEST(loopback_is_left_out_only_if_another_member_may_need_the_port, .times = CP_COUNT(neighbours))
