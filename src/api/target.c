@@ -1,5 +1,6 @@
 #include "api/target.h"
 
+#include "api/common/reply.h"
 #include "base/proto/url.h"
 
 /* Is PATH its own clean form? Nearly every one is: no need to build it then. */
@@ -76,10 +77,29 @@ static void add_header(struct buf *b, struct span location)
     }
 }
 
+/* Clients follow 301 without the body, and so would write an empty value without its condition. A
+ * path with ".." may lead to a key that was not meant, so that write must not begin to work. */
+static bool must_keep_body(const struct target *t, enum v2_method method)
+{
+    struct span location = buf_as_span(&t->location), clean = span_cut(&location, '?');
+    if (method != V2_M_PUT && method != V2_M_POST && method != V2_M_PATCH)
+        return false;
+    for (struct span rest = t->path; rest.len > 0;)
+        if (span_eq(span_cut(&rest, '/'), SPAN("..")))
+            return false;
+    return span_starts(clean, SPAN("/v2/keys/")) || span_eq(clean, SPAN("/v2/keys"));
+}
+
 void target_redirect(const struct target *t, enum v2_method method, struct api_reply *reply)
 {
-    reply->status = 301;
     add_header(&reply->location, buf_as_span(&t->location));
+    if (must_keep_body(t, method)) {
+        api_fixed(reply, 307, API_TYPE_TEXT,
+                  SPAN("nothing was written: remove the extra \"/\" or \".\" from the path, or "
+                       "follow this redirect\n"));
+        return;
+    }
+    reply->status = 301;
     if (method == V2_M_GET || method == V2_M_HEAD)
         reply->type = API_TYPE_HTML;
     if (method != V2_M_GET)

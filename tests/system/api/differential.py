@@ -146,7 +146,10 @@ class Generator:
         path = "/v2/keys" + self.key()
         if r.random() < 0.03:
             path = r.choice(("/", "/v2", "/v2/keysx", "/v2/keys//a", "/v2/keys/a/../b", "/v2/keys/./a/", "/version", "/v2/keys/%2fa"))
-        return {"method": r.choice(("GET",) * 8 + ("HEAD", "PATCH")), "path": path + ("?" + urlencode(out) if out else "")}
+        method = r.choice(("GET",) * 8 + ("HEAD", "PATCH"))
+        if method == "PATCH" and any(unclean in path.lower() for unclean in ("//", "/./", "/%2f")):
+            method = "GET"  # copse redirects it with 307 on purpose
+        return {"method": method, "path": path + ("?" + urlencode(out) if out else "")}
 
     def watch(self):
         """Past indexes only where both sides match alike: no hidden names, no directory that was deleted."""

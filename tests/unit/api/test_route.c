@@ -8,6 +8,8 @@
 #define NOT_FOUND "404 page not found\n"
 #define WRONG     "Method Not Allowed\n"
 #define KEYS      "HEAD,GET,PUT,POST,DELETE"
+#define AGAIN                                                                                      \
+    "nothing was written: remove the extra \"/\" or \".\" from the path, or follow this redirect\n"
 #define PAGE(url) "<a href=\"" url "\">Moved Permanently</a>.\n\n"
 
 static const struct {
@@ -48,7 +50,15 @@ static const struct {
     {V2_M_PUT, "/v2/keys/%", 400, API_TYPE_TEXT, "400 Bad Request", "", NULL},
     {V2_M_GET, "/v2/keys/a//b", 301, API_TYPE_HTML, PAGE("/v2/keys/a/b"), "/v2/keys/a/b", NULL},
     {V2_M_HEAD, "/v2/keys/a//b", 301, API_TYPE_HTML, "", "/v2/keys/a/b", NULL},
-    {V2_M_PUT, "/v2/keys/a/./b?value=1", 301, API_TYPE_NONE, "", "/v2/keys/a/b?value=1", NULL},
+    {V2_M_PUT, "/v2/keys/a/./b?value=1", 307, API_TYPE_TEXT, AGAIN, "/v2/keys/a/b?value=1", NULL},
+    {V2_M_POST, "//v2/keys?value=/../", 307, API_TYPE_TEXT, AGAIN, "/v2/keys?value=/../", NULL},
+    {V2_M_PATCH, "/v2/keys/%2fa..", 307, API_TYPE_TEXT, AGAIN, "/v2/keys/a..", NULL},
+    {V2_M_PUT, "/v2/keys/a/%2e%2e/b", 301, API_TYPE_NONE, "", "/v2/keys/b", NULL},
+    {V2_M_PUT, "/v2/keys//a/b/..", 301, API_TYPE_NONE, "", "/v2/keys/a", NULL},
+    {V2_M_PUT, "/v2/keysx//a", 301, API_TYPE_NONE, "", "/v2/keysx/a", NULL},
+    {V2_M_PUT, "/v2/auth/users//a", 301, API_TYPE_NONE, "", "/v2/auth/users/a", NULL},
+    {V2_M_POST, "//v2/txn", 301, API_TYPE_NONE, "", "/v2/txn", NULL},
+    {V2_M_DELETE, "/v2/keys//a", 301, API_TYPE_NONE, "", "/v2/keys/a", NULL},
     {V2_M_DELETE, "/v2/keys/a/../b/", 301, API_TYPE_NONE, "", "/v2/keys/b/", NULL},
     {V2_M_OTHER, "/v2//x", 301, API_TYPE_NONE, "", "/v2/x", NULL},
     {V2_M_GET, "/v2/keys/..", 301, API_TYPE_HTML, PAGE("/v2"), "/v2", NULL},
