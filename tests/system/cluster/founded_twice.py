@@ -107,7 +107,7 @@ def test_empty_members_do_not_outvote_the_data():
         wait_for(lambda: not m2.is_running() or (Client(m2.url).read("/v2/status") or {}).get("up") == 2, "m2 does not hear m3")
         c.launch(m1)
         for m in m1, m2:
-            assert m.ended() == 1 and "member.without_data" in m.log() and not os.path.exists(founding_file(m))
+            assert m.ended() == 2 and "member.without_data" in m.log() and not os.path.exists(founding_file(m))
         assert m3.stop() == 0
         m3.start("--force-new-cluster")
         m3.has("/old", "x" * 1000)

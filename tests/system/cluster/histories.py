@@ -83,7 +83,7 @@ def test_a_wiped_member_does_not_elect_one_that_is_behind():
         c.launch(m3)
         wait_for(lambda: m3.try_ask("GET", "/livez").status == 200, "m3 does not start")
         c.launch(m2)
-        assert m3.ended() == 1 and "member.without_data" in m3.log()
+        assert m3.ended() == 2 and "member.without_data" in m3.log()
         c.start(m1)
         m2.has("/only", "x")
 

@@ -107,7 +107,7 @@ def test_a_single_server_that_has_lost_its_data_is_told_to_restore():
         shutil.rmtree(m.data)
         assert m.launch(None, COPSE_INITIAL_CLUSTER_STATE="existing").ended() == 2
         error = m.log().splitlines()[-1]
-        assert re.search(re.escape(m.data) + " has no data.*restore a backup.*member add.*state to new", error), error
+        assert re.search(re.escape(m.data) + " has no data.*copse service restore.*copse restore.*member add.*state to new", error), error
         assert error.endswith("comes from COPSE_INITIAL_CLUSTER_STATE)"), error
         assert copse("restore", backup, "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer)[0] == 0
         assert m.launch(None, COPSE_INITIAL_CLUSTER_STATE="existing").wait_healthy().get("/k") == "kept"
