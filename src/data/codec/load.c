@@ -428,6 +428,7 @@ int load_finish(struct load *l, struct load_result *out, struct err *e)
     if (l->failed == 0 && (l->part != PART_END || l->carry.len > 0))
         l->failed = err_set(&l->err, ERR_CORRUPT, "cut off after line %" PRIu64 " at byte %" PRIu64,
                             l->sums.lines, l->offset);
+    l->got.has_auth = accounts_enabled(l->accounts);
     if (l->failed == 0 && !l->check) {
         bulk_accounts(l->bulk, l->accounts);
         l->accounts = NULL;

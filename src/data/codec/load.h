@@ -16,6 +16,7 @@ struct load_result {
     struct event **events; /* ascending by index; one reference each */
     size_t n_events;
     struct lines_sums sums; /* of the last line */
+    bool has_auth;          /* authentication is enabled; also set by a check */
 };
 /* Frees what is not NULL; a zeroed struct is fine. */
 void load_result_fini(struct load_result *r);
