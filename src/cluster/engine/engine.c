@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/thread.h"
-#include "cluster/engine/disk/startup.h"
+#include "cluster/engine/start/startup.h"
 #include "cluster/engine/time/expiry.h"
 
 #include <stdlib.h>

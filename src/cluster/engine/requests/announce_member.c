@@ -1,4 +1,4 @@
-#include "cluster/engine/members/announce_member.h"
+#include "cluster/engine/requests/announce_member.h"
 
 #include "base/log.h"
 #include "base/num.h"

@@ -1,4 +1,4 @@
-#include "cluster/engine/members/peer_messages.h"
+#include "cluster/engine/requests/peer_messages.h"
 
 #include "base/log.h"
 #include "base/mem.h"

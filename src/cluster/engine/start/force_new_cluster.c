@@ -1,11 +1,11 @@
-#include "cluster/engine/disk/force_new_cluster.h"
+#include "cluster/engine/start/force_new_cluster.h"
 
 #include "base/log.h"
 #include "base/proto/index_gap.h"
 #include "cluster/engine/common/conf.h"
 #include "cluster/engine/disk/disk_log.h"
 #include "cluster/engine/disk/snapshot.h"
-#include "cluster/engine/disk/startup.h"
+#include "cluster/engine/start/startup.h"
 #include "cluster/state/state_machine.h"
 #include "data/codec/command.h"
 
