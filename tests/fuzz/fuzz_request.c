@@ -26,7 +26,7 @@ static void check_reply(const struct api_reply *r)
                                             : buf_as_span(&r->body);
     CP_ASSERT(r->status >= 200 && r->status < 600);
     CP_ASSERT((r->fixed.ptr != NULL) + (r->event != NULL) + (r->body.len > 0) <= 1);
-    CP_ASSERT((r->status == 301) == (r->location.len > 0));
+    CP_ASSERT((r->status == 301 || r->status == 307) == (r->location.len > 0));
     CP_ASSERT((r->status == 405 && !r->cluster_id) == (r->allow != NULL));
     bool raw = r->type == API_TYPE_VALUE || r->type == API_TYPE_NONE;
     if (r->has_etcd_index && !raw) {
@@ -40,7 +40,7 @@ static void check_reply(const struct api_reply *r)
         buf_fini(&why);
     }
     /* a redirect ends: its place is clean; that of an account may have too many names */
-    if (r->status == 301) {
+    if (r->location.len > 0) {
         struct api_request again = {.method = V2_M_OTHER, .target = buf_as_span(&r->location)};
         struct api none = {.engine = NULL};
         struct api_result out;
