@@ -13,6 +13,7 @@ import traceback
 from lib import threads
 
 PATIENCE_S = 180  # how long a condition may take to come true before a test fails
+threading.excepthook = threads.note_error
 atexit.register(threads.end_all, PATIENCE_S)
 
 
@@ -176,14 +177,14 @@ def run(tests=None, names=None, jobs=1, args=(), each=None):
                 return
             begin = time.monotonic()
             try:
-                with contextlib.ExitStack() as stack:
+                with threads.checked(), contextlib.ExitStack() as stack:
                     test(*args, *([stack.enter_context(each())] if each else []))
                 passed.append(test)
                 sys.stdout.write("ok   %s (%.1f s)\n" % (name_of(test), time.monotonic() - begin))
             except Skipped as why:
                 skipped.append(test)
                 sys.stdout.write("skipped: %s: %s\n" % (name_of(test), why))
-            except Exception as e:  # pylint: disable=broad-except  # whatever it is, this has not passed
+            except (Exception, SystemExit) as e:  # pylint: disable=broad-except  # whatever it is, this has not passed
                 failed.append(test)
                 sys.stdout.write(failure_report(name_of(test), e))
             sys.stdout.flush()
