@@ -70,7 +70,7 @@ endif
 endif
 EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .commit .eslintrc.json .editorconfig LICENSE \
 	$(call in_tree,tools/* contrib/container/* contrib/debian/* contrib/release/* contrib/systemd/*.in) \
-	$(call in_tree,tests/driver tests/run-* tests/*.mk)
+	$(call in_tree,tests/driver tests/launch tests/run-* tests/*.mk)
 CLEANFILES = $(nodist_systemdunit_DATA)
 BUILT_SOURCES =
 
@@ -84,6 +84,7 @@ AM_TESTS_ENVIRONMENT = \
 	TOP_BUILDDIR='$(abs_top_builddir)'; export TOP_BUILDDIR; \
 	COPSE='$(abs_top_builddir)/src/copse$(EXEEXT)'; export COPSE; \
 	PYTHONPATH='$(abs_top_srcdir)/tests' PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
+	unset PYTHONOPTIMIZE; \
 	COPSE_SANITIZE='@enable_sanitize@'; export COPSE_SANITIZE; \
 	TESTS_SUITE='$(SUITE)'; export TESTS_SUITE;
 if SANITIZE
@@ -133,7 +134,7 @@ one: src/copse$(EXEEXT) $(one_helpers)
 	@test -n '$(TEST)' || { echo "usage: make one TEST=tests/system/api/txn.py [CASES='NAME...']" >&2; exit 2; }
 	@test -z '$(one_program)' || $(MAKE) $(AM_MAKEFLAGS) '$(one_program)'
 	@$(AM_TESTS_ENVIRONMENT) TESTS_SUITE=all; PATH="$(test_python):$$PATH:/usr/sbin:$(test_servers)/bin:$(test_servers)/sbin"; \
-	  $(if $(one_program),./$(one_program) $(notdir $(one_file)),'$(abs_top_srcdir)/$(TEST)') $(CASES)
+	  $(if $(one_program),./$(one_program) $(notdir $(one_file)),$(call launcher,$(TEST)) '$(abs_top_srcdir)/$(TEST)') $(CASES)
 test_python = $(abs_top_srcdir)/build/python
 test_servers = $(abs_top_srcdir)/build/servers/usr
 

@@ -108,9 +108,11 @@ TESTS = $(filter $(call tests_with,long),$(selected)) $(filter-out $(call tests_
 	$(filter-out $(call tests_with,long),$(filter $(c_tests),$(selected)))
 
 check-TESTS recheck: $(if $(filter thread,$(sanitizer)),$(filter $(c_tests),$(threaded)),$(programs))
+# $(call launcher,TEST): what starts that test. With it, the assertions of a Python script show their values.
+launcher = $(if $(filter %.py,$1),'$(abs_top_srcdir)/tests/launch')
 # Automake has this rule only for names that end with .test.
 run_test = p='tests/$*'; $(am__check_pre) $(LOG_DRIVER) --test-name "$$f" --log-file $@ --trs-file $(@:.log=.trs) \
-	$(am__common_driver_flags) $(AM_LOG_DRIVER_FLAGS) -- "$$tst" $(AM_TESTS_FD_REDIRECT)
+	$(am__common_driver_flags) $(AM_LOG_DRIVER_FLAGS) -- $(call launcher,$*) "$$tst" $(AM_TESTS_FD_REDIRECT)
 tests/%.log: tests/%
 	@$(run_test)
 # The programs are built by now. If their logs depended on them, make would look at them again, and meanwhile start every

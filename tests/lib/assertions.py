@@ -93,7 +93,7 @@ def rewrite_within(node, lines):
 def compile_with_values(source, path):
     tree = ast.parse(source, path)
     rewrite_within(tree, source.splitlines())
-    return compile(tree, path, "exec", dont_inherit=True)
+    return compile(tree, path, "exec", dont_inherit=True, optimize=0)
 
 
 def shorten(text):

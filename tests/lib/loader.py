@@ -9,6 +9,7 @@ import os
 import sys
 
 TESTS = os.path.dirname(os.path.dirname(os.path.realpath(__file__)))
+LAUNCHER = os.path.join(TESTS, "launch")
 
 
 def is_ours(path):
@@ -65,34 +66,11 @@ def explain(*facts):
     return assertions.explain(sys._getframe(1), *facts)
 
 
-class StartAgain(BaseException):
-    """Ends the script as Python has compiled it, and with it all imports that are under way."""
-
-
-def run_script_again(*_):
-    sys.excepthook = sys.__excepthook__
-    main = vars(sys.modules["__main__"])
-    try:
-        exec(compile_cached(main["__file__"]), main)
-    except (Exception, KeyboardInterrupt) as error:
-        sys.excepthook(type(error), error, error.__traceback__)
-        sys.exit(1)
-    sys.exit(0)
-
-
 def install():
-    """Python has compiled the running script before any of our code could take part. So a script below tests/ starts once more,
-    in the same process, and must do nothing before its first import of lib that it cannot do twice."""
-    if finder_of in sys.path_hooks:
-        return
+    """Takes over all later imports. The script itself shows its values only if tests/launch has started it."""
+    if sys.flags.optimize:
+        sys.exit("the tests need their assertions, which PYTHONOPTIMIZE and -O remove. Run them without either")
     setattr(builtins, "@explain", explain)
     sys.path_hooks.insert(0, finder_of)
     for directory in [directory for directory in sys.path_importer_cache if is_ours(directory)]:
         del sys.path_importer_cache[directory]
-
-    frame = sys._getframe()
-    while frame.f_back:
-        frame = frame.f_back
-    if os.path.isfile(frame.f_code.co_filename) and is_ours(frame.f_code.co_filename):  # not under -c, -m or a debugger
-        sys.excepthook = run_script_again
-        raise StartAgain

@@ -1,13 +1,47 @@
 #!/usr/bin/env python3
 # suites: quick
-"""What a failed test says. This script runs under the loader too, so its own assertions are the examples."""
+"""What a failed test says. tests/launch starts this script too, so its own assertions are the examples."""
 import contextlib
+import os
+import subprocess
 import sys
+import tempfile
 import weakref
 
 from lib.client import Client, Response
 from lib.harness import failure_report, run
+from lib.loader import LAUNCHER
 from lib.member import Member, copse
+
+SCRIPT = """
+import sys, threading
+from lib.harness import run
+
+def good():
+    pass
+
+def bad():
+    assert 1 + 1 == 3
+
+def in_a_thread(target=bad):
+    thread = threading.Thread(target=target)
+    thread.start()
+    thread.join()
+
+def exits(barrier):
+    barrier.wait()  # so that each worker has one of the cases
+    sys.exit(0)
+"""
+
+
+def outcome(last_line, start=(LAUNCHER,), **env):
+    """Runs SCRIPT with one more line. Returns its exit status and its output."""
+    with tempfile.TemporaryDirectory() as scratch:
+        with open(scratch + "/script.py", "w", encoding="ascii") as script:
+            script.write(SCRIPT + last_line)
+        done = subprocess.run([sys.executable, *start, script.name], env=dict(os.environ, TOP_BUILDDIR=scratch, **env), text=True,
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
+    return done.returncode, done.stdout
 
 
 @contextlib.contextmanager
@@ -79,6 +113,26 @@ def test_a_member_that_serves_has_not_refused_its_start():
             assert "serves, but was expected to end" in str(error)
         else:
             raise AssertionError("the server has ended")
+
+
+def test_a_thread_fails_its_case():
+    status, output = outcome("sys.exit(run([good, in_a_thread, good]))")
+    assert status == 1 and "FAIL in_a_thread: " in output and "1 + 1 == 3" in output and "2 passed, 1 failed" in output
+
+
+def test_a_thread_outside_a_case_fails_the_script():
+    assert [outcome("in_a_thread(%s)" % target)[0] for target in ("good", "bad", "sys.exit")] == [0, 1, 1]
+
+
+def test_a_case_that_exits_has_failed():
+    status, output = outcome("sys.exit(run([exits, exits], jobs=2, args=[threading.Barrier(2)]))", COPSE_SANITIZE="no")
+    assert status == 1 and "0 passed, 2 failed" in output
+
+
+def test_no_script_runs_without_assertions():
+    for start in [LAUNCHER], []:
+        status, output = outcome("bad()", start, PYTHONOPTIMIZE="1")
+        assert status == 1 and "PYTHONOPTIMIZE" in output
 
 
 if __name__ == "__main__":

@@ -15,6 +15,7 @@ import sys
 from sick_site import WAYS
 
 from lib.harness import Skipped, needs, run
+from lib.loader import LAUNCHER
 
 ROWS = {"%s_%s" % (role, way): (way, role) for way in WAYS for role in ("follower", "leader")}
 USUAL_ROWS = ["follower_disk_full", "follower_disk_long_full", "follower_disk_hung", "follower_cut_off", "follower_cannot_call",
@@ -45,7 +46,8 @@ def is_data_fault(cell, failure):
 def try_row(row, is_etcd):
     """Returns the cells, or None if the row has not come to its end, and the logs."""
     patroni = pathlib.Path(shutil.which("patroni")).parents[1] / "lib/python3/dist-packages"  # it may be unpacked only
-    done = subprocess.run(["/usr/bin/python3", pathlib.Path(__file__).with_name("sick_row.py"), *ROWS[row], *["--etcd"] * is_etcd],
+    script = pathlib.Path(__file__).with_name("sick_row.py")
+    done = subprocess.run(["/usr/bin/python3", LAUNCHER, script, *ROWS[row], *["--etcd"] * is_etcd],
                           env=dict(os.environ, PYTHONPATH="%s:%s" % (os.environ["PYTHONPATH"], patroni)), capture_output=True, text=True,
                           check=False)
     if done.returncode == 77:

@@ -5,6 +5,7 @@ import sys
 import tempfile
 
 from lib.harness import check_names
+from lib.loader import LAUNCHER
 
 ROOM_MIB = 48  # for the data, of which the log takes 5 at first and 16 soon
 INSIDE = "COPSE_TEST_INSIDE"
@@ -31,7 +32,8 @@ def enter(program, disks=1, room_mib=ROOM_MIB):
         if refusal is not None:
             print("skipped: no small file system can be mounted here: " + refusal)
             return SKIPPED
-        return subprocess.run(may + [sys.executable, os.path.abspath(program)], env=dict(os.environ, **{INSIDE: top})).returncode
+        command = may + [sys.executable, LAUNCHER, os.path.abspath(program)]
+        return subprocess.run(command, env=dict(os.environ, **{INSIDE: top})).returncode
     finally:
         os.rmdir(top)
 
