@@ -32,6 +32,10 @@ const struct ctl_command copy_commands[] = {
 
 static const struct opt_def export_defs[] = {
     WHEN_OPTION("at", "export the keys as they were"),
+    {.name = "from",
+     .kind = OPT_TEXT,
+     .value_name = "file",
+     .text = "read this backup or data directory instead of a server"},
     {.name = "hidden", .kind = OPT_BOOL, .text = "also export the keys whose names begin with _"},
 };
 static const struct opt_def import_defs[] = {
@@ -45,7 +49,8 @@ const struct ctl_command export_commands[] = {
     {"export", "print keys as lines of JSON, for import", "[dir...]",
      "Writes all keys of the directories, one line each, for import. The default is /.\n"
      "   Keys that begin with _ are left out, unless you name them or give --hidden.",
-     DEFS(export_defs), .run = export_run, .examples = {"export /app >app.jsonl"}},
+     DEFS(export_defs), .run = export_run,
+     .examples = {"export /app >app.jsonl", "export --from Thu.jsonl --hidden /app >app.jsonl"}},
     {"import", "store the keys that export has printed", "[file]",
      "Reads lines of export from the file or from standard input, checks them all, and\n"
      "   writes the keys that differ. It can be repeated. A JSON list of such lines and\n"

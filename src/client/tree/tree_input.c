@@ -19,7 +19,8 @@
 #define STEP_BYTES ((size_t)256 << 10)
 #define EXPECTED                                                                                   \
     "; import takes lines such as {\"key\":\"/a\",\"value\":\"b\"}, a list of them, or a saved "   \
-    "recursive GET. Use copse push for configuration files, and copse restore for backups"
+    "recursive GET. Use copse push for configuration files. For a backup, copse export --from "    \
+    "FILE prints such lines"
 
 struct input_reader {
     struct tree_input *in;
