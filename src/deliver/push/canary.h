@@ -8,7 +8,7 @@
  *     1. Failed or unhealthy machines that hold a lock. They block all other users of that lock.
  *     2. The machines of --canary-on.
  *     3. N machines of each directory of reports, where N is the first stage of --canary.
- *     4. N machines of each template.
+ *     4. N machines of each template. Those without a template form one pool.
  *     5. N readers of each touched input, unless a machine of steps 1 to 4 reads it.
  *
  * Steps 3 to 5 repeat for each further stage, and ask their machines in waves. With --canary 1, a
@@ -24,6 +24,9 @@
  *               │ ▲       └─────────┴─► failed
  *               ▼ │
  *             leaving ─► same, unable
+ *
+ * Until its files have changed, a machine is also replaced if it is gone, stays silent, or cannot
+ * try the change, as with a full disk or an empty live input.
  *
  * A machine may begin just as it is being replaced. So the request that drops it has its report as
  * a condition, and its successor is asked only after that request has succeeded. Even if responses
