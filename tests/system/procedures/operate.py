@@ -1,9 +1,8 @@
 """The procedures of doc/operate.md and doc/proxy.md."""
 import re
 
-from lib import page
 from system.procedures.site import ADMIN, MACHINE, Member
-from system.procedures.steps import MANUAL, Steps, address_of, procedure, type_here
+from system.procedures.steps import Steps, address_of, procedure
 from system.week.systemd_machines import eventually, on, sh, ssh, write
 
 
@@ -76,16 +75,15 @@ def set_up_with_urls(site):
               f"COPSE_ADVERTISE_CLIENT_URLS={m.client_url}\n")
     with Steps(site, "set-up") as steps:
         steps.skip(1)
-        steps.type(2, 3)
+        steps.type_rest()
 
 
 def open_single_server(site):
-    on(site.members[0].host, "systemctl enable --now copse")
-    eventually("ssh %s copse set /motd hello" % site.members[0].host)
-    section = MANUAL.pages["one-to-three.md"].partition("## Open the server")[2].partition("\n## ")[0]
-    for step in page.steps_of(section):
-        done = type_here(step.command)
-        assert done.returncode == 0, done
+    for name in "start-server", "open-server":
+        with Steps(site, name) as steps:
+            steps.cast(m1=site.members[0])
+            steps.type()
+    site.env["COPSE_ENDPOINTS"] = site.members[0].client_url
 
 
 def clients_reach_no_member(site):
@@ -179,6 +177,7 @@ def begin_again(site, steps):
     steps.cast(m1=site.members[0], hosts={"the host of the backup timer": [host]}, conditions={"if you have one": True})
     steps.type(1)
     site.announce_loss(0)
+    site.founders = list(site.members)
     steps.type_rest()
     on(host, "test ! -e {0}/09.jsonl && ls {0}/*/09.jsonl {0}/*/09.jsonl.kept && rm -r {0}".format(backups))
     if site.accounts:
@@ -227,7 +226,7 @@ def add_member(site, steps):
     update_endpoints(site)
 
 
-@procedure("undo-addition", when=lambda site: site.spare_hosts())
+@procedure("undo-addition", when=lambda site: site.spare_hosts(), types="remove-member")
 def undo_addition(site, steps):
     """The member has either joined, or only been announced."""
     if len(site.members) > 1 and site.random.random() < 0.5:
@@ -239,6 +238,6 @@ def undo_addition(site, steps):
         if site.kind == "init":
             sh("copse init prod --add %s=%s" % (new.name, new.host))
         sh("copse member add %s %s" % (new.name, new.peer_url))
-    steps.cast(m4=new)
-    steps.cast(texts={"ID": re.search(r"^(\w+).*peerURLs=" + re.escape(new.peer_url), steps.type(1)[ADMIN], re.M)[1]})
-    steps.type_rest()
+    member_id = re.search(r"^(\w+).*peerURLs=" + re.escape(new.peer_url), sh("copse member list"), re.M)[1]
+    steps.cast(m3=new, conditions={"if the host still exists": True}, texts={"member remove m3": "member remove " + member_id})
+    steps.type()

@@ -2,7 +2,7 @@
 import re
 
 from system.procedures.operate import give_settings, join_in_turn, reinstall, update_endpoints
-from system.procedures.site import MACHINE
+from system.procedures.site import MACHINE, succeeds
 from system.procedures.steps import Steps, procedure
 from system.week.systemd_machines import attempt, eventually, on, sh, ssh
 
@@ -57,6 +57,47 @@ def get_a_fresh_host(site, member):
     give_settings(site, member)
 
 
+def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
+    steps.cast(hosts={"each member that has lost its data": [m for m in site.members if m not in with_data],
+                      "each member that you can reach": site.members})
+    last_writes = steps.type(1)
+    chosen = chosen or newest(with_data, last_writes)
+    others = [m for m in site.members if m != chosen]
+    steps.cast(m1=chosen, conditions={"if the address of `m1` is new": have_moved},
+               texts={"--without 10.0.0.2,10.0.0.3": "--without " + ",".join(m.host for m in others)})
+    steps.type(2, 3)
+    if have_moved:
+        update_endpoints(site)
+    join_in_turn(steps, others)  # the part `move` has Patroni
+
+
+def has_three_founders(site):
+    return len(site.members) == 3 and site.members == site.founders and not any(
+        succeeds(m.host, "grep -s ^COPSE_JOIN= /etc/default/copse") for m in site.members)
+
+
+@procedure("founders-lost", when=has_three_founders, types="majority-lost")
+def founders_lost(site, steps):
+    """Two founders return with empty disks, first while the third is down. Then they do so while it runs, but without the last step of
+    the set-up, which earlier manuals lack."""
+    survivor, *lost = site.random.sample(site.members, 3)
+    since = site.now()
+    for member in *lost, survivor:
+        on(member.host, "systemctl stop copse")
+    site.announce_loss(since)
+    for member in lost:
+        lose_disk(site, member)
+    for member in lost:
+        assert not site.try_write(member)
+    for member in lost:
+        assert "has no data" in on(member.host, "copse service disable")
+    on(survivor.host, "systemctl start copse")
+    for member in lost:
+        on(member.host, "sed -i /STATE=existing/d /etc/default/copse && ! systemctl enable --now copse")
+        assert on(member.host, "systemctl show -P ActiveState copse; systemctl show -P ExecMainStatus copse") == "failed\n2\n"
+    continue_alone(site, steps, [survivor])
+
+
 @procedure("replace-member", when=lambda site: len(site.members) >= 3)
 def replace_member(site, steps):
     member = site.members[0]  # the oldest is the likeliest to have settings that create a cluster
@@ -68,19 +109,6 @@ def replace_member(site, steps):
         for _ in range(5):
             site.try_write(member)
     replace(site, steps, member)
-
-
-def continue_alone(site, steps, with_data, chosen=None, have_moved=False):
-    steps.cast(hosts={"each member that you can reach": site.members})
-    last_writes = steps.type(1)
-    chosen = chosen or newest(with_data, last_writes)
-    others = [m for m in site.members if m != chosen]
-    steps.cast(m1=chosen, conditions={"if the address of `m1` is new": have_moved},
-               texts={"--without 10.0.0.2,10.0.0.3": "--without " + ",".join(m.host for m in others)})
-    steps.type(2, 3)
-    if have_moved:
-        update_endpoints(site)
-    join_in_turn(steps, others)  # the part `move` has Patroni
 
 
 def lose_majority(site):
@@ -246,7 +274,9 @@ def files_deleted(site, steps):
     on(member.host, "rm %s*.wal" % WAL)
     eventually("copse status | grep 'has lost files of its log'")
     steps.cast(m1=member)
-    steps.type(1)
+    if len(site.members) == 1:
+        assert "only copy" in sh(ssh(member.host, "copse service disable"), status=1)
+    steps.type()
     if len(site.members) > 1:
         go_on_without(site, member)
     else:

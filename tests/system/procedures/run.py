@@ -70,6 +70,7 @@ def main(argument):
     site = Site(*KINDS[kind], int(seed))
     try:
         operate.set_up(site, kind)
+        site.check_that_no_member_would_found()
         site.start_clients()
         site.check_clients()
         for name in draw(site) if names is None else each_that_applies(site) if names == "all" else names.split("+"):

@@ -3,9 +3,10 @@ import os
 import unittest.mock
 
 from system.procedures.operate import reinstall
+from system.procedures.repair import back_up
 from system.procedures.site import Member
 from system.procedures.steps import VARIABLES, Steps, procedure, type_on
-from system.week.systemd_machines import attempt, eventually, on, reboot, sh
+from system.week.systemd_machines import attempt, eventually, on, reboot, sh, ssh
 
 BACKUPS = "/var/backups/copse"
 
@@ -46,6 +47,35 @@ def check_the_backup_is_served(server):
     run_logged_in(server, "export COPSE_USERNAME=root COPSE_PASSWORD_FILE=~/root.password")
 
 
+def run_empty(server):
+    """The server loses its data, and lacks the setting that would stop it. Returns the name of the backup that the timer has kept.
+    The files of all hours are older than the last good backup, as the one from yesterday is that the timer replaces next."""
+    on(server.host, "cp %s/latest.jsonl yesterday" % BACKUPS)
+    run_logged_in(server, "copse set /last-good 1")
+    on(server.host, """set -e; systemctl start copse-backup
+        for hour in $(seq -w 0 23); do cp yesterday %s/$hour.jsonl; done
+        systemctl stop copse; rm -r yesterday /var/lib/copse/member; sed -i /STATE=existing/d /etc/default/copse
+        systemctl start copse""" % BACKUPS)
+    eventually(ssh(server.host, "copse ls --quorum"))
+    on(server.host, "systemctl start copse-backup")
+    (kept,) = on(server.host, "cd %s && ls *.kept" % BACKUPS).split()
+    on(server.host, "systemctl start copse-backup")
+    eventually(ssh(server.host, "test $(journalctl -t copse-backup | grep -c 'Warning: .*%s') -ge 2" % kept))
+    return kept
+
+
+def mend_the_timer(site, restore, member, set_up):
+    """Types the last step of a RESTORE that has undone a new password of the timer and the key /later, and follows its advice."""
+    last = restore.number_of("start copse-backup")
+    restore.type_before(last)
+    restore.type(last, status=1)
+    account = Steps(site, set_up)
+    account.cast(m1=member)
+    account.type(1)
+    restore.type(last)
+    on(member.host, "cd %s && ! grep /later latest.jsonl && grep /later before-*/latest.jsonl" % BACKUPS)
+
+
 @procedure("start-server", when=lambda site: site.kind == "plain" and len(site.members) == 1)
 def life_of_a_server(site, steps):
     host = site.random.choice(site.spare_hosts())
@@ -60,14 +90,20 @@ def life_of_a_server(site, steps):
     with unittest.mock.patch.dict(os.environ):  # your computer stays logged in to the cluster
         type_for(site, server, "log-in-from-elsewhere", {"root.password .": "root.password kept/", "$PWD": "$PWD/kept",
                                                          "-e root.password": "-e kept/root.password"})
-    hour, day = sorted(type_for(site, server, "backup-timer")[host].split()[-2:])
-    assert hour[:2].isdigit() and day[:3].isalpha(), (hour, day)
-    type_for(site, server, "backup-timer")  # it works a second time
+    hour, day, latest = sorted(type_for(site, server, "backup-timer")[host].split()[-3:])
+    assert hour[:2].isdigit() and day[:3].isalpha() and latest == "latest.jsonl", (hour, day, latest)
     sh("scp -p %s:%s/%s kept/" % (host, BACKUPS, day))
     on(host, "cp %s/%s %s/kept.jsonl" % (BACKUPS, day, BACKUPS))  # the timer replaces the day's file at the next full hour
 
     run_logged_in(server, "copse set /later 1")
-    type_for(site, server, "restore-server", {"Thu.jsonl": "kept.jsonl"})
+    type_for(site, server, "backup-timer")  # it works a second time, and changes the password
+    with Steps(site, "restore-server") as restore:
+        restore.cast(m1=server, texts={"Thu.jsonl": "kept.jsonl"})
+        mend_the_timer(site, restore, server, "backup-timer")
+    check_the_backup_is_served(server)
+
+    type_for(site, server, "restore-server", {"Thu.jsonl": run_empty(server)})
+    run_logged_in(server, "copse get /last-good")
     check_the_backup_is_served(server)
 
     lose_host(site, server)
@@ -78,6 +114,24 @@ def life_of_a_server(site, steps):
     lose_host(site, server)
 
 
+def remove_timer(member):
+    on(member.host, "systemctl disable --now copse-backup.timer && rm -r %s /etc/copse/backup.*" % BACKUPS)
+
+
+@procedure("restore-with-timer", when=lambda site: site.kind == "init", types="restore")
+def restore_with_a_timer(site, steps):
+    member = site.random.choice(site.members)
+    type_for(site, member, "backup-timer-cluster")
+    since = back_up(site)
+    sh("copse set /later 1")
+    type_for(site, member, "backup-timer-cluster")
+    steps.type_before(steps.number_of("service restore"))
+    site.announce_loss(since)
+    mend_the_timer(site, steps, member, "backup-timer-cluster")
+    remove_timer(member)
+    sh("copse user remove backup && copse role remove backup")
+
+
 @procedure("backup-timer-cluster", when=lambda site: site.kind == "init")
 def backup_timer_of_a_cluster(site, steps):
     """The second time, the host of the timer has been lost, and its account still exists."""
@@ -85,5 +139,5 @@ def backup_timer_of_a_cluster(site, steps):
         steps.cast(m1=member)
         assert len(steps.type()[member.host].split()) >= 2
         on(member.host, "copse verify $(ls %s/*.jsonl | head -n 1)" % BACKUPS)
-        on(member.host, "systemctl disable --now copse-backup.timer && rm -r %s /etc/copse/backup.*" % BACKUPS)
+        remove_timer(member)
     sh("copse user remove backup && copse role remove backup")

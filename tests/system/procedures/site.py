@@ -47,9 +47,13 @@ def succeeds(host, command):
     return attempt(ssh(host, command)).returncode == 0
 
 
+def has_timer(host):
+    return succeeds(host, "test -e /etc/copse/backup.conf")
+
+
 def has_worked(done):
     """`copse status` also exits with 5 if its only complaint is an even number of members. An operator reads that, and goes on."""
-    only_even = r"\d of \d members up.*\n\n(.+\n)+(\nfeature level \d+\n)?\n\d members survive no more failures.*\n.*\n"
+    only_even = r"\d of \d members up; (?!no leader).*\n\n(.+\n)+(\nfeature level \d+\n)?\n\d members survive no more failures.*\n.*\n"
     return done.returncode == 0 or done.returncode == 5 and re.fullmatch(only_even, done.stdout) is not None
 
 
@@ -63,6 +67,7 @@ class Site:
         scheme = "https" if kind == "init" else "http"
         self.members = [Member("m%d" % n, host, "%s://%s:2380" % (scheme, host), "%s://%s:2379" % (scheme, host))
                         for n, host in enumerate(SERVERS[:size], 1)]
+        self.founders = list(self.members)
         self.equip = []  # functions of a Member that give a new or moved one what earlier procedures gave the others
         self.losses = []  # spans of time whose writes the manual has declared lost
         self.transcript = []
@@ -161,6 +166,11 @@ class Site:
             state = on(host, "systemctl show -P ActiveState copse; systemctl show -P UnitFileState copse").split()
             assert state[0] in ("inactive", "failed") and state[1] == "disabled", "%s is no member, but its service is %s" % (host, state)
 
+    def check_that_no_member_would_found(self):
+        for member in self.members:
+            settings = on(member.host, "copse service show")
+            assert re.search(r"^(join: |initial-cluster-state: existing)", settings, re.M), settings
+
     def check_clients(self):
         value = str(time.time_ns())
         eventually("copse set /web " + value)
@@ -187,5 +197,6 @@ class Site:
         self.check_clients()
         reboot(MACHINE, *filter(self.has_run_copse, self.servers))
         self.check_one_cluster()
+        self.check_that_no_member_would_found()
         self.check_clients()
         return self.check_writes()

@@ -8,7 +8,7 @@ from typing import Callable
 
 from lib.harness import wait_for
 from lib.procedure import Manual
-from system.procedures.site import ADMIN, MACHINE, Member, has_worked
+from system.procedures.site import ADMIN, MACHINE, Member, has_timer, has_worked
 from system.week.systemd_machines import attempt, on, ssh
 
 MANUAL = Manual()
@@ -83,7 +83,7 @@ class Steps:
         self.members, self.hosts, self.texts = {}, {}, {}
         self.conditions = {"after `copse init`": site.kind == "init", "with plain settings": site.kind == "plain",
                            "if it has a `--wal-dir`": site.has_wal_dir, "with three or more members": len(site.members) >= 3,
-                           "if it is the only member": len(site.members) == 1}
+                           "if it is the only member": len(site.members) == 1, "if you have one": has_timer}
 
     def __enter__(self):
         return self
@@ -136,8 +136,8 @@ class Steps:
             return [(m, {"m1": m}) for m in self.site.members]
         if phrase == "each other member":
             return [(m, {"m2": m}) for m in self.site.members if m.name not in {cast.name for cast in self.members.values()}]
-        known = {"your computer": [ADMIN], "each machine": [MACHINE], **{"`%s`" % name: [m] for name, m in self.members.items()},
-                 **self.hosts}
+        known = {"your computer": [ADMIN], "each machine": [MACHINE], "the host of the backup timer": self.site.servers,
+                 **{"`%s`" % name: [m] for name, m in self.members.items()}, **self.hosts}
         assert phrase in known, "%s: who is %s?" % (self.name, phrase)
         return [(host, {}) for host in known[phrase]]
 

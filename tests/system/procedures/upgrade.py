@@ -6,9 +6,9 @@ from system.week.systemd_machines import on, sh
 OWN_DIRECTORY = "/var/lib/copse/own"
 
 
-def check_settings(outputs, member, data_dir=OWN_DIRECTORY):
+def check_settings(outputs, member):
     printed = outputs[member.host].splitlines()
-    assert "data-dir: " + data_dir in printed, printed
+    assert "data-dir: " + OWN_DIRECTORY in printed, printed
     assert {"advertise-client-urls: " + member.client_url, "address: " + member.host} & set(printed), printed
 
 
@@ -44,7 +44,7 @@ def go_back(site, steps):
                            "if it has `join`": lambda host: succeeds(host, "grep -s ^COPSE_JOIN= /etc/default/copse")})
     settings = steps.type(1)
     for member in site.members:
-        check_settings(settings, member)
+        assert "data directory: " + OWN_DIRECTORY in settings[member.host].splitlines()
     steps.type(2)
     with Steps(site, "upgrade") as downgrade:
         install(site, downgrade, "copse-1.3.0.tar.gz")
@@ -52,6 +52,4 @@ def go_back(site, steps):
     with Steps(site, "upgrade") as upgrade:
         install(site, upgrade, "copse.tar.gz")
     move_data(site, "mv own/member .; rm -r own; sed -i '\\|%s|d' /etc/default/copse %s" % (OWN_DIRECTORY, file))
-    with Steps(site, "print-settings") as printing:
-        printing.cast(m1=site.members[0])
-        check_settings(printing.type(), site.members[0], "/var/lib/copse")
+    assert "data directory: /var/lib/copse\n" in on(site.members[0].host, "copse service show")

@@ -42,6 +42,7 @@ class Operator:
         """Returns the host, the command, and whether it is repeated until it succeeds."""
         hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "the server": self.members,
                  "one database host": self.databases[:1], "each database host": self.databases, COMPUTER: [COMPUTER],
+                 "each member that has lost its data": [],
                  "each member that you can reach": self.members, "`m1`": self.members[:1], "`m2`": self.members[1:2], "`m3`": self.members[-1:]}
         texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh -n m1": "ssh -n " + self.members[0], **self.texts}
         found = []

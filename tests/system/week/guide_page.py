@@ -37,20 +37,26 @@ def visit(is_over, served_by):
             served_by[up] += 1
 
 
+def type_text(text, directory, env):
+    steps = page.steps_of(text)
+    outputs, ended = page.outputs_of(steps, directory, {**env, **GIT}, page.SamePorts(), 5 * PATIENCE_S)
+    wrong = page.wrong_steps(steps, outputs)
+    for step, output in wrong:
+        print("line %d: $ %s\n%s--- instead of\n%s" % (step.line, step.command, output, step.output))
+    assert ended and not wrong, "%d of %d commands print something else" % (len(wrong), len(steps))
+
+
 def type_guide(text, directory, env):
-    steps, is_over, served_by = page.steps_of(text), threading.Event(), collections.Counter()
+    """Also checks that the application restarts on both machines, but never on both at once."""
+    is_over, served_by = threading.Event(), collections.Counter()
     visitor = threading.Thread(target=visit, args=(is_over, served_by))
     visitor.start()
     try:
-        outputs, ended = page.outputs_of(steps, directory, {**env, **GIT}, page.SamePorts(), 5 * PATIENCE_S)
+        type_text(text, directory, env)
         assert visitor.is_alive()
     finally:
         is_over.set()
         visitor.join()
-    wrong = page.wrong_steps(steps, outputs)
-    for step, output in wrong:
-        print("deliver-from-git.md:%d: $ %s\n%s--- instead of\n%s" % (step.line, step.command, output, step.output))
-    assert ended and not wrong, "%d of %d commands print something else" % (len(wrong), len(steps))
     web1_down, web2_down, both_down = served_by[("web2",)], served_by[("web1",)], served_by[()]
     print(f"visits: {served_by.total()}, with web1 down: {web1_down}, with web2 down: {web2_down}, with both down: {both_down}")
     assert web1_down > 0 and web2_down > 0 and both_down == 0, served_by

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""doc/one-to-three.md, as it is typed. Scripts stand in for ssh and systemd."""
+"""doc/one-to-three.md, as it is typed after doc/server.md. Scripts stand in for ssh and systemd."""
 import os
 import pathlib
 import sys
@@ -8,13 +8,16 @@ import sys
 from lib import page, quick_passwords
 from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.lan import Impossible, Lan
+from system.week.plain_hosts import HOSTS, PlainHosts
 
-HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
 AS_ROOT = "copse --endpoints http://10.0.0.1:2379 --username root --password-file root.password "
 
 
 def test_the_page_works_as_typed(lan):
-    steps = page.steps_of(pathlib.Path(os.environ["TOP_SRCDIR"], "doc/one-to-three.md").read_text(encoding="utf-8"))
+    for name in "start-server", "open-server", "set-password", "log-in-from-elsewhere":
+        PlainHosts(lan).type(name)
+    steps = [page.Step(0, ". ./typed-variables")]
+    steps += page.steps_of(pathlib.Path(os.environ["TOP_SRCDIR"], "doc/one-to-three.md").read_text(encoding="utf-8"))
     outputs, ended = page.outputs_of(steps, lan.top, lan.environment(), page.SamePorts(), 3 * PATIENCE_S)
     wrong = [(step.command, output) for step, output in page.wrong_steps(steps, outputs)]
     assert ended and not wrong, wrong

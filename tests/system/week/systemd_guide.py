@@ -2,6 +2,7 @@
 import os
 import re
 
+from lib.procedure import Manual
 from system.week.guide_page import GIT, read_guide, type_guide
 from system.week.systemd_machines import MEMBERS, all_members_are_up, attempt, eventually, mark_this_boot, on, reboot, run_steps, sh, sign_in, ssh, wait_for_the_next_boot, write
 
@@ -37,6 +38,15 @@ def the_guide_works_as_typed():
     type_guide(read_guide(), HOME, os.environ)
     os.environ.update(sign_in(HOME + "/prod/admin/env"), **GIT)
     os.chdir(HOME + "/repo")
+
+
+def ops_is_set_up_from_the_pages_that_the_guide_names():
+    manual = Manual()
+    account, *on_the_host = (step.blocks[0].command for step in manual.steps("backup-timer-cluster"))
+    sh(account.replace("ssh 10.0.0.1", "ssh ops"))
+    on("ops", "set -e\n" + "".join(on_the_host))
+    settings = re.search(r"^## Set up Prometheus\n.*?```yaml\n(.*?)```", manual.pages["monitor.md"], re.M | re.S)[1]
+    write("ops", "/etc/prometheus/prometheus.yml", settings.replace("10.0.0.1:9100", "localhost:9100"))
 
 
 def no_reload_has_waited_for_its_own_unit():
@@ -177,7 +187,8 @@ def a_backup_that_fails_raises_an_alert():
 
 
 if __name__ == "__main__":
-    run_steps([the_guide_works_as_typed, secrets_are_for_their_owner_alone, the_timers_run, prometheus_sees_the_members,
+    run_steps([the_guide_works_as_typed, ops_is_set_up_from_the_pages_that_the_guide_names,
+           secrets_are_for_their_owner_alone, the_timers_run, prometheus_sees_the_members,
                a_port_that_is_taken_fails_the_trial, nginx_starts_although_a_bad_change_is_stored, the_alert_fires_and_ends,
                nginx_starts_after_a_power_cut_during_a_check, nginx_starts_after_such_a_power_cut_without_servers,
                a_pull_that_is_stopped_goes_back_from_its_trial, a_daemon_that_a_locked_reload_starts_outlives_pull, logs_are_rotated,

@@ -212,7 +212,7 @@ def a_restore_stops_no_write() -> None:
         on("m1", PATRONICTL + "pause --wait")
         for host in MEMBERS:
             sh(f"scp monday.jsonl {host}:")
-        OPERATOR.type("restore", 3, 5)
+        OPERATOR.type("restore", 4, 6)
         OPERATOR.type("restart-patroni")
 
 

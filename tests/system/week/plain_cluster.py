@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+# suites: slow
+"""The set-up and the repairs of a cluster with plain settings end on the right data. Scripts stand in for ssh and systemd."""
+import re
+import sys
+
+from lib import quick_passwords
+from lib.harness import Skipped, run, wait_for
+from lib.lan import Impossible, Lan
+from system.week.plain_hosts import COMPUTER, HOSTS, M1, M2, M3, PlainHosts
+
+BACKUPS = "/var/lib/backups/copse"
+
+
+def clean(hosts):
+    hosts.lan.must("rm -f typed-variables")
+    for host in HOSTS:
+        hosts.lan.machines[host].power_off()
+        hosts.lan.must("ssh %s rm -rf /var/lib/copse /var/lib/backups /var/lib/typed-variables /etc/default/copse" % host)
+
+
+def read_at(hosts, host):
+    return hosts.attempt(COMPUTER, "copse --no-sync --endpoints http://%s:2379 get --quorum /a" % host)
+
+
+def write_to_all(hosts):
+    hosts.must(COMPUTER, "copse set /a 1")
+    check_all_have_the_write(hosts)
+
+
+def check_all_have_the_write(hosts):
+    assert [read_at(hosts, host).stdout for host in HOSTS] == ["1\n"] * 3
+
+
+def two_return_empty_while_the_third_is_down(hosts):
+    for host in HOSTS:
+        hosts.lan.machines[host].power_off()
+    for host in M2, M3:
+        hosts.must(host, "rm -r /var/lib/copse/* /var/lib/units/copse.log && systemctl start copse")
+
+
+def check_that_no_cluster_is_founded(hosts):
+    for machine in hosts.lan.machines[M2], hosts.lan.machines[M3]:
+        wait_for(lambda m=machine: m.pid("copse") is None or re.search("bootstrap.waiting|member.founded", m.log("copse")), "the start hangs")
+        assert "member.founded" not in machine.log("copse")
+
+
+def rebuild(hosts):
+    """Returns what step 1 has printed on each host."""
+    printed = hosts.type("majority-lost", [1])
+    hosts.type("majority-lost", [2, 3])
+    for host in M2, M3:
+        hosts.type("majority-lost", hosts.manual.repeated("majority-lost"), m2=host)
+    check_all_have_the_write(hosts)
+    return printed
+
+
+def test_members_that_lose_their_disks_found_no_second_cluster(hosts):
+    clean(hosts)
+    hosts.type("set-up-plain")
+    write_to_all(hosts)
+    two_return_empty_while_the_third_is_down(hosts)
+    check_that_no_cluster_is_founded(hosts)
+    rebuild(hosts)
+
+    hosts.must(M1, "mkdir -p {0} && touch {0}/latest.jsonl".format(BACKUPS))
+    hosts.type("begin-again")
+    assert read_at(hosts, M1).returncode == 4
+    two_return_empty_while_the_third_is_down(hosts)
+    check_that_no_cluster_is_founded(hosts)
+
+
+def test_a_rebuild_tells_a_second_founding_from_the_first(hosts):
+    """The set-up lacks its last step, as in a cluster that an earlier manual has set up."""
+    clean(hosts)
+    hosts.type("set-up-plain", [1, 2, 3])
+    write_to_all(hosts)
+    two_return_empty_while_the_third_is_down(hosts)
+    for host in M2, M3:
+        wait_for(lambda h=host: read_at(hosts, h).returncode == 4, "no second cluster", pause_s=0.2)
+    ids = {host: re.search(r"has the founding id (\w+)", text)[1] for host, text in rebuild(hosts).items()}
+    assert ids[M1] != ids[M2] == ids[M3]
+
+
+def test_a_restore_keeps_the_later_backups_and_the_timer(hosts):
+    """The timer's password has changed since the backup."""
+    *_, last = hosts.manual.steps("restore")
+    (run_timer,) = hosts.commands(last.blocks[0])
+    clean(hosts)
+    hosts.type("set-up-plain")
+    hosts.type("enable-authentication", [1, 4, 6])
+    hosts.type("backup-timer-cluster", [1, 2])
+    hosts.must(M1, "sed -i /ca.pem/d /etc/copse/backup.conf")
+    write_to_all(hosts)
+    hosts.must(COMPUTER, "copse backup monday.jsonl && copse set /later 1")
+    hosts.type("backup-timer-cluster", [1])
+    hosts.must(*run_timer)
+
+    hosts.type("restore", range(1, last.number))
+    refused = hosts.attempt(*run_timer)
+    assert refused.returncode != 0 and "password" in refused.stderr
+    hosts.type("backup-timer-cluster", [1])
+    hosts.must(*run_timer)
+    check_all_have_the_write(hosts)
+    assert "/later" not in hosts.must(M1, "cat %s/latest.jsonl" % BACKUPS)
+    assert "/later" in hosts.must(M1, "copse export --from %s/before-*/latest.jsonl /" % BACKUPS)
+
+
+def test_no_step_takes_a_cluster_without_a_leader_for_a_success(hosts):
+    checks = [(name, after) for name, (_, steps) in hosts.manual.procedures.items() for step in steps
+              for after in re.findall(r"`\d of \d members up`( without `no leader`)?", step.text)]
+    assert len(checks) > 20
+    assert [name for name, after in checks if not after] == []
+
+
+def main():
+    quick_passwords.use()
+    with Lan() as lan:
+        lan.use_patient_copse()
+        try:
+            lan.connect()
+            for host in HOSTS:
+                lan.add(host)
+        except Impossible as why:
+            raise Skipped(why) from why
+        return run(args=[PlainHosts(lan)])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
