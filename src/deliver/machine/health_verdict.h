@@ -16,14 +16,26 @@
  *                              the newest fails after the proven one has failed
  *
  * A version that passes a bake stays. Without a proven version there are no shifts: the newest
- * bakes until it passes. A trial has one attempt, and gets no verdict. health_verdict_patience_ms
- * has the times.
+ * bakes until it passes. A trial has one attempt, and gets no verdict.
+ *
+ * The shifts of the proven version double from 10 s up to 10 minutes, so that a long outage causes
+ * few restarts. If a delivery or reload fails, it is retried until the shift ends.
  *
  * Frequent changes must not keep a version from being judged. So neither live data nor a new
  * version prolongs a grace that is running. And a version that replaces an unproven one inherits
- * that version's count of failures, until CMD passes.
+ * that version's count of failures, until CMD passes. A trial starts afresh, with its own grace and
+ * no failures.
  *
- * The start time is how long the proven version last took from its reload to its first pass.
+ * The start time is how long the proven version last took from its reload to its first pass. The
+ * allowance is the part of it that exceeds the grace. After the grace, a bake is patient this long:
+ *
+ *     first attempt    Not at all, so that a bad change is found quickly. A service that was
+ *                      already failing just before the change, as at boot, gets 10 s.
+ *     going back       The allowance, or a minute if the proven version has never been measured.
+ *     second attempt   The allowance.
+ *     trial            The allowance, but at least 10 s on a machine that was unhealthy.
+ *     newest's shift   The allowance, but at least 10 s. Without a measurement, the shifts double
+ *                      from 10 s up to a minute, so a slow service gets enough time in the end.
  *
  * The proven version needs a whole bake only in its shift. At other times its bake ends with the
  * first pass, or with the third failure.

@@ -17,7 +17,8 @@
  * a machine that serves asks only after RESTART_LOCK_HEAD_START_MS. An unhealthy one asks at once,
  * and any other when it finds its service down; three quick failures fit into the head start. Those
  * requests are brief, because a broken machine must not hold up the others: they end if the lock is
- * taken, and otherwise after one attempt.
+ * taken, and otherwise after one attempt. push and rollout wait for that attempt, and do not treat
+ * the machine as a failed holder of the lock. A machine that already holds the lock does not wait.
  *
  * A holder must give the lock back some time. So once it has reloaded, new live data wait until it
  * has the lock again. New versions wait after RESTART_LOCK_RELOADS_MAX reloads, unless the service
