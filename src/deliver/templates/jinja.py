@@ -184,6 +184,13 @@ class Compiler(jinja2.compiler.CodeGenerator):
         self.callee = node.node
         super().visit_Call(node, *args, **named)
 
+    def visit_CallBlock(self, node: Any, frame: Any) -> None:
+        """`file` is known only after `call`. A global would change `file is defined`, and a value of that name would hide it."""
+        callee = node.call.node
+        if isinstance(callee, jinja2.nodes.Name) and callee.name == "file":
+            node.call.node = jinja2.nodes.Call(jinja2.nodes.EnvironmentAttribute("choose_file"), [callee], [], None, None)
+        super().visit_CallBlock(node, frame)
+
     def visit_Getattr(self, node: Any, frame: Any) -> None:
         if node is self.callee or not hasattr(dict, node.attr):
             super().visit_Getattr(node, frame)
@@ -205,6 +212,18 @@ class Compiler(jinja2.compiler.CodeGenerator):
 class Environment(jinja2.Environment):
     code_generator_class = Compiler
     context_class = Context
+    file_mark = ""
+
+    def choose_file(self, own: Any) -> Any:
+        """The template's own macro `file` wins."""
+        return own if callable(own) and not jinja2.is_undefined(own) else self.file
+
+    def file(self, *names: Any, caller: Callable[[], str]) -> str:
+        """Returns the list that named_files.h describes, which begins as jq would print it."""
+        texts = [str(name) for name in names]  # an undefined name fails here
+        if any(isinstance(name, bool) or not isinstance(name, (str, int, float)) for name in names):
+            raise TypeError("the name of a file must be text or a number")
+        return "[\n  " + json.dumps([self.file_mark, *texts, caller()], ensure_ascii=False)[1:] + "\n"
 
     def getattr(self, obj: Any, attribute: str) -> Any:
         return guard(super().getattr(obj, attribute))
@@ -337,7 +356,8 @@ def render_ahead(paths: List[str], values: Any) -> Generator[Any, None, None]:
 
 
 def main() -> int:
-    *names, text = sys.stdin.buffer.read().split(b"\0")
+    mark, *names, text = sys.stdin.buffer.read().split(b"\0")
+    Environment.file_mark = mark.decode()
     paths = list(map(os.fsdecode, names))
     make_environment()  # a Jinja2 that is too old fails here
     gc.enable()

@@ -38,6 +38,15 @@ static bool is_in_word(struct span text, size_t at)
     return at < text.len && (isalnum((unsigned char)text.ptr[at]) || text.ptr[at] == '_');
 }
 
+bool jq_has_word(struct span program, struct span word)
+{
+    for (size_t i = 0; i < program.len; i++) {
+        if (span_starts(span_from(program, i), word) && !is_in_word(program, i + word.len))
+            return true;
+    }
+    return false;
+}
+
 uint32_t jq_find_null(struct span output)
 {
     uint32_t line = 1;

@@ -1,4 +1,4 @@
-/* Finds two mistakes in jq programs after which jq still ends with status 0. Pure. */
+/* Looks at jq programs and their output, mainly for mistakes that jq does not report. Pure. */
 #pragma once
 
 #include "base/buf.h"
@@ -6,5 +6,7 @@
 /* Whether there is more than comments, imports and definitions. If not, jq 1.6 prints its whole
  * input. */
 bool jq_has_expression(struct span program);
+/* Whether the text has `word`, other than as the start of a longer name. */
+bool jq_has_word(struct span program, struct span word);
 /* The first line of `output` with the word null, which jq prints for a missing name; or 0. */
 uint32_t jq_find_null(struct span output);

@@ -7,6 +7,7 @@
 #include "deliver/templates/doubts.h"
 #include "deliver/templates/jinja.h"
 #include "deliver/templates/jq.h"
+#include "deliver/templates/named_files.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -38,6 +39,7 @@ struct job {
     char *directory;      /* of the templates; or NULL */
     struct buf path;      /* of the node at hand, from there: "./a/b" */
     struct buf last_line; /* of the last program, with --report-output */
+    char mark[NAMED_FILES_MARK_BYTES];
     struct jinja jinja;
     bool has_jinja; /* it has run for all .j2 files */
     bool has_warned_of_numbers;
@@ -171,19 +173,26 @@ static enum exit_status check_output(const struct job *job, const char *purpose,
     return EXIT_ARGUMENTS;
 }
 
-static enum exit_status check_jq_output(const struct job *job, struct span output, struct err *e)
+static bool names_files(const struct job *job, struct span output)
+{
+    return job->in->recipe->render == NULL && span_contains(output, span_of(job->mark));
+}
+
+/* `what` is the name of the output in a warning. */
+static enum exit_status check_jq_output(const struct job *job, struct span what, struct span output,
+                                        struct err *e)
 {
     uint32_t line = jq_find_null(output);
-    char text[120];
+    char text[ERR_TEXT_BYTES];
 
     if (span_eq(output, SPAN("null\n")) || span_eq(output, SPAN("null"))) {
         err_set(e, ERR_USAGE, "jq printed only null; is a name misspelt, or its value missing?");
         return EXIT_ARGUMENTS;
     }
     snprintf(text, sizeof(text),
-             "line %u of the output has the word null, which jq prints for a "
+             "line %u of %.*s has the word null, which jq prints for a "
              "name that is misspelt or missing",
-             line);
+             line, (int)what.len, what.ptr);
     if (line > 0)
         document_warn(job->out, text);
     return EXIT_FINE;
@@ -191,11 +200,13 @@ static enum exit_status check_jq_output(const struct job *job, struct span outpu
 
 /* Runs --render if it is given, and else the program of `engine`, for the file at hand. */
 static enum exit_status run_program(struct job *job, const struct engine *engine,
-                                    struct buf *output, struct err *e)
+                                    struct span template, struct buf *output, struct err *e)
 {
     const char *render = job->in->recipe->render;
     const char *words[CP_COUNT(engine->words) + 2] = {[CP_COUNT(engine->words)] =
                                                           buf_cstr(&job->path)};
+    const char *const words_with_mark[] = {"jq", "--arg", "file",        job->mark,
+                                           "-r", "-f",    job->path.ptr, NULL};
     struct buf variable = {0};
 
     if (render == NULL)
@@ -209,7 +220,8 @@ static enum exit_status run_program(struct job *job, const struct engine *engine
     struct shell_command command = prepare_command(job, render != NULL ? "render" : words[0]);
 
     command.text = render;
-    command.words = words;
+    /* Other templates do not get $file, because it would show in their $ARGS. */
+    command.words = engine == JQ && jq_has_word(template, SPAN("$file")) ? words_with_mark : words;
     command.variables = variables;
     command.input = job->in->json;
     command.output = output;
@@ -233,8 +245,9 @@ static enum exit_status run_program(struct job *job, const struct engine *engine
     if (span_starts(text, SPAN("#jinja2:")))
         document_warn(job->out, "j2 copies the line #jinja2: and does not obey it; install the "
                                 "package python3-jinja2, and omit --render");
-    if (status == EXIT_FINE && (render != NULL ? strstr(render, "jq ") != NULL : engine == JQ))
-        status = check_jq_output(job, text, e);
+    if (status == EXIT_FINE && !names_files(job, text) &&
+        (render != NULL ? strstr(render, "jq ") != NULL : engine == JQ))
+        status = check_jq_output(job, SPAN("the output"), text, e);
     return status;
 }
 
@@ -245,7 +258,7 @@ enum exit_status template_render_command(const struct template_input *in, struct
 
     out->place.origin = SPAN("--render");
 
-    enum exit_status status = run_program(&job, NULL, text, e);
+    enum exit_status status = run_program(&job, NULL, SPAN(""), text, e);
 
     job_fini(&job);
     return status;
@@ -276,7 +289,7 @@ static enum exit_status render_file(struct job *job, const struct engine *engine
     else if (engine == JQ && !jq_has_expression(node->text))
         status = check_output(job, "the template has no expression, and so it", SPAN(""), &cause);
     else
-        status = run_program(job, engine, output, &cause);
+        status = run_program(job, engine, node->text, output, &cause);
     if (status != EXIT_FINE)
         content_refuse_at(&place, cause.text, job->e);
     return status;
@@ -302,23 +315,74 @@ static enum exit_status refuse_result(const struct job *job)
     return EXIT_ARGUMENTS;
 }
 
+static enum exit_status refuse(const struct job *job, const char *problem)
+{
+    content_refuse_at(&job->top->place, problem, job->e);
+    return EXIT_ARGUMENTS;
+}
+
+static bool check_text(const struct job *job, const struct engine *engine, struct named_file file)
+{
+    struct err cause;
+
+    if (check_output(job, "the template", file.text, &cause) == EXIT_FINE &&
+        (engine != JQ || check_jq_output(job, file.path, file.text, &cause) == EXIT_FINE))
+        return true;
+    return document_refuse(job->out, "for the file \"%.*s\", %s", (int)file.path.len, file.path.ptr,
+                           cause.text);
+}
+
+/* Text outside the named files becomes the template's `own` file, unless it is blank. */
+static enum exit_status add_named_files(struct job *job, const struct engine *engine,
+                                        struct document_node own, struct span output)
+{
+    const struct recipe *recipe = job->in->recipe;
+    struct named_files files = {.out = job->out,
+                                .mark = job->mark,
+                                .hides_bad_names =
+                                    recipe->decrypt != NULL && !recipe->hides_secrets};
+
+    /* Otherwise the values would decide whether the destination is a file or a directory. */
+    if (job->top->kind != DOCUMENT_MAP)
+        return refuse(job, "this template names its own files; put it into a directory, and give "
+                           "that directory to --template");
+
+    bool good = named_files_read(&files, output);
+
+    for (size_t i = 0; good && i < files.count; i++)
+        good = check_text(job, engine, files.items[i]);
+    own.text = document_keep(job->out, buf_as_span(&files.other_text));
+    if (good && !is_blank(own.text))
+        good = check_text(job, engine, (struct named_file){own.name, own.text}) &&
+               document_add(job->out, own);
+    good = good && named_files_add(&files);
+    named_files_fini(&files);
+    return good ? EXIT_FINE : refuse_result(job);
+}
+
 static enum exit_status add_file(struct job *job, const struct document_node *node)
 {
     const struct engine *engine = find_engine(node);
     struct document_node file = *node;
     struct buf output = {0};
-    enum exit_status status = EXIT_FINE;
 
-    if (engine != NULL || node == job->top) {
-        status = render_file(job, engine, node, &output);
-        job->files_rendered++;
-        file.name.len -= engine != NULL ? SUFFIX_BYTES : 0;
-        file.text = document_keep(job->out, buf_as_span(&output));
-    } else {
+    if (engine == NULL && node != job->top) {
         warn_if_not_rendered(job, node);
+        return document_add(job->out, file) ? EXIT_FINE : refuse_result(job);
+    }
+
+    enum exit_status status = render_file(job, engine, node, &output);
+
+    job->files_rendered++;
+    file.name.len -= engine != NULL ? SUFFIX_BYTES : 0;
+    if (status == EXIT_FINE && names_files(job, buf_as_span(&output))) {
+        status = add_named_files(job, engine, file, buf_as_span(&output));
+    } else if (status == EXIT_FINE) {
+        file.text = document_keep(job->out, buf_as_span(&output));
+        status = document_add(job->out, file) ? EXIT_FINE : refuse_result(job);
     }
     buf_fini(&output);
-    return status != EXIT_FINE || document_add(job->out, file) ? status : refuse_result(job);
+    return status;
 }
 
 static enum exit_status add_node(struct job *job, const struct document_node *node)
@@ -367,7 +431,7 @@ static void run_jinja(struct job *job)
     list_jinja_paths(job, job->top, &paths);
     job->has_jinja =
         paths.len > 0 && jinja_run(&job->jinja, job->in->python, prepare_command(job, "Jinja"),
-                                   buf_as_span(&paths), job->in->values->nodes);
+                                   job->mark, buf_as_span(&paths), job->in->values->nodes);
     /* Prepare the error now, in case a template has failed: the next program resets last_line. */
     (void)explain_failure(job, &job->jinja.failure);
     buf_fini(&paths);
@@ -380,6 +444,7 @@ static enum exit_status render_below(struct job *job, const char *scratch)
         err_wrap(job->e, "templates in $TMPDIR");
         return EXIT_ARGUMENTS;
     }
+    named_files_draw_mark(job->mark);
     buf_char(&job->path, '.');
     if (job->top->kind != DOCUMENT_MAP)
         enter(job, job->top);
@@ -406,12 +471,6 @@ static enum exit_status render_in_scratch(struct job *job)
     if (rc == 0 || status != EXIT_FINE)
         return status;
     err_sys(job->e, -rc, "cannot remove %s", scratch);
-    return EXIT_ARGUMENTS;
-}
-
-static enum exit_status refuse(const struct job *job, const char *problem)
-{
-    content_refuse_at(&job->top->place, problem, job->e);
     return EXIT_ARGUMENTS;
 }
 

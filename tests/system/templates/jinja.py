@@ -4,13 +4,11 @@
 import json
 import shlex
 import shutil
-import subprocess
 
-from lib.harness import Skipped, needs, wait_for
-from system.templates.repository import main
+from lib.harness import needs, wait_for
+from system.templates.repository import PYTHON, main, needs_jinja
 from system.pull.machine import content
 
-PYTHON = "/usr/bin/python3"  # Debian's has python3-jinja2
 TEMPLATES = "--template", "@/t", "@/a.yaml"
 
 VALUES = {"name": "é <b>", "port": 80, "half": 0.5, "none": None, "list": [3, 1], "map": {"z": 1, "a": {"b": [0.25]}, "items": 2}}
@@ -26,13 +24,6 @@ AS_J2 = [
     "{% for k, v in map.items() %}{{ k }}{% endfor %} {% set get = map.get %}{{ get('z') }} {{ map.z is defined }} {{ name.split() }}",
     "{{ '{} {x:5}'.format(port, x=half) }} {{ '%.2f'|format(half) }} {{ _ is defined }} {{ [half, 1]|sum }} {{ half|round }}",
 ]
-
-
-def needs_jinja():
-    found = shutil.which(PYTHON) and subprocess.run([PYTHON, "-Ic", "import importlib.util as u; exit(not u.find_spec('jinja2'))"],
-                                                    check=False).returncode == 0
-    if not found:
-        raise Skipped("python3-jinja2 is not installed")
 
 
 def use_programs(r, **scripts):

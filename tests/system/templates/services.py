@@ -33,6 +33,12 @@ server {
     location /version { proxy_pass http://web; }
 }
 """
+EACH_SITE = """{% for name, text in sites.items() %}
+{% call file(name ~ ".conf") -%}
+server { listen 127.0.0.1:{{ port }}; server_name {{ name }}; return 200 {{ text }}; }
+{% endcall %}
+{% endfor %}
+"""
 PULL_YAML = """key: /cfg/defaults.yaml
 layer: [/cfg/prod.yaml, /cfg/hosts/lb2.yaml]
 optional: [/cfg/hosts/lb2.yaml]
@@ -101,6 +107,28 @@ def test_nginx_with_jinja_age_and_an_account():
         forbidden = subprocess.run(machine + "--typed --format json --layer /cfg/test.yaml --optional /cfg/test.yaml /cfg/prod.yaml -".split(),
                                    env=environment(), capture_output=True, check=False)
         assert (forbidden.returncode, forbidden.stdout) == (4, b""), forbidden
+
+
+def test_nginx_gets_a_file_for_each_site():
+    needs("nginx", "j2")
+    with Member() as m:
+        r, port = Repository(m), free_port()
+        web, nginx = Client("http://127.0.0.1:%d" % port), 'nginx -e stderr -p "$PWD" -c nginx.conf'
+
+        def answers(host, text):
+            wait_for(lambda: web.try_ask("GET", "/", headers={"Host": host}).body == text, "%s does not answer %r" % (host, text))
+        r.store({"t/sites.j2": EACH_SITE, "v/port": str(port), "v/sites/a.example": "first", "v/sites/b.example": "second"})
+        (r.home / "nginx.conf").write_text(NGINX_CONF.replace("site/", "dest/"))
+        r.delivered("--template", "@/t", "@/v")
+        with Background(["sh", "-c", "exec " + nginx], cwd=r.home):
+            answers("b.example", b"second")
+            with r.watch("--check", nginx + " -t", "--reload", "echo >>reloads; " + nginx + " -s reload", "--template", "@/t", "@/v") as pull:
+                r.store({"v/sites/b.example": None, "v/sites/c.example": "third"})
+                answers("c.example", b"third")
+                answers("b.example", b"first")  # the default site
+                r.store({"v/sites/d.example": "too many words"})
+                pull.says("check command exited with status 1")
+        assert sorted(content(r.dest)) == ["a.example.conf", "c.example.conf"] and content(r.home / "reloads") == b"\n"
 
 
 def test_haproxy_with_jq():
