@@ -24,6 +24,9 @@ NUMBER_FILTERS = {"abs", "attr", "d", "default", "filesizeformat", "float", "int
 READING_METHODS = {"copy", "count", "get", "index", "items", "keys", "values"}
 OF_ANSIBLE = re.compile(r"ansible\.[\w.]+|b64..code|basename|bool|combine|comment|dict2items|difference|dirname|flatten|(from|to|to_nice)_(json|yaml)"
                         r"|hash|intersect|ipaddr|mandatory|match|password_hash|quote|regex(_\w+)?|search|split|ternary|union|version(_compare)?|zip")
+REPLACEMENTS = {"from_json": "a key named *.json is parsed already, and a jq template has fromjson",
+                "from_yaml": "a key named *.yaml is parsed already",
+                "b64decode": "a jq template has @base64d", "b64encode": "a jq template has @base64"}
 
 gc.disable()  # it would only slow the imports down
 try:
@@ -311,7 +314,8 @@ def explain(error: Exception, name: str) -> str:
     remark = "" if file == name else "; the mistake is in " + place
     missing = re.match(r"[Nn]o (filter|test) named '(.+?)'", reason)
     if missing and OF_ANSIBLE.fullmatch(missing[2]):
-        remark += "; the {} {} is Ansible's, and doc/from-confd.md says what to write instead".format(*missing.groups())
+        remark += "; the {} {} is Ansible's, ".format(*missing.groups())
+        remark += "but " + REPLACEMENTS[missing[2]] if missing[2] in REPLACEMENTS else "and doc/from-confd.md says what to write instead"
     print("{}: {}: {}".format(place, type(error).__name__, reason), file=sys.stderr, flush=True)
     return "{} {}".format([line for file, line in places if file == name][-1], remark)
 

@@ -6,6 +6,7 @@
 #include "deliver/templates/template.h"
 
 #include <fnmatch.h>
+#include <unistd.h>
 
 #define SECRET_SUFFIX    SPAN(".age")
 #define EMPTY_KEY_TEXT   "has no values; use --allow-empty if that is intended"
@@ -411,6 +412,8 @@ enum exit_status layers_read_templates(const struct recipe *recipe, const struct
 
     if (input->content == NULL) {
         content_refuse(input->key, "the key of --template is missing", e);
+        if (access(recipe->template_as_given, F_OK) == 0)
+            err_add(e, "; a template is a key, not a local file, so push it first");
         return EXIT_SERVER;
     }
     return conclude(&l, add_content(&l, input->content, plain_name(&l, input->content)) &&

@@ -107,6 +107,7 @@ static int read_template(const char *key, struct recipe *out, struct err *e)
     if (out->typing == RECIPE_STRINGS)
         return err_set(e, ERR_USAGE, "--template and --typed=false exclude each other");
     out->has_template = true;
+    out->template_as_given = key;
     out->template = add_key(out, key, false);
     out->typing = RECIPE_TYPED;
     return 0;

@@ -55,6 +55,7 @@ struct recipe {
     size_t layers_count;
     bool has_template;
     size_t template; /* its position in the keys */
+    const char *template_as_given;
 
     enum { RECIPE_FILES, RECIPE_JSON, RECIPE_ENV } format; /* templates and --render read JSON */
     /* Untyped is the default; --typed=false says that strings are meant. */

@@ -146,6 +146,17 @@ def test_the_filters_of_ansible_are_named_and_can_be_replaced(r):
     assert "Ansible" not in r.fails(6, "uper", *TEMPLATES)
 
 
+def test_the_error_names_what_replaces_a_decoding_filter(r):
+    needs_jinja()
+    needs("jq")
+    r.store({"v/app/x.json": '{"port": 80}', "v/json": '{"port": 81}', "v/encoded": "aGk="})
+    for name, advice in ("from_json", "a key named *.json is parsed already, and a jq template has fromjson"), ("b64decode", "@base64d"):
+        r.store({"t/a.j2": "{{ json|%s }}" % name})
+        r.fails(6, advice, "--template", "@/t", "@/v")
+    r.store({"t/a.j2": "{{ app['x.json'].port }}", "t/b.jq": "(.json | fromjson).port, (.encoded | @base64d)"})
+    assert r.delivered("--template", "@/t", "@/v") == {"a": b"80", "b": b"81\nhi\n"}
+
+
 def test_a_value_that_names_another_gets_a_warning(r):
     needs_jinja()
     named = "{{ base }}/conf", "x{{site.port}}", "{{ (1 + base)|string }}", "{% if base %}x{% endif %}"

@@ -86,6 +86,16 @@ def test_faults_leave_the_files(r):
     assert r.delivered(*SHELL, "--allow-empty", "--template", "@/blank", "@/a.yaml") == {"a": b"\n"}
 
 
+def test_a_local_template_must_be_pushed_first(r):
+    r.store({"a.yaml": "a: 1"})
+    words = *SHELL, "--template", "./local.j2", "@/a.yaml"
+    assert "push" not in r.fails(4, "the key of --template is missing", *words)
+    (r.home / "local.j2").write_text("echo a")
+    r.fails(4, "is missing; a template is a key, not a local file, so push it first", *words)
+    r.ctl("push", "local.j2", "/local.j2")
+    assert r.delivered(*words) == b"a\n"
+
+
 def test_report_output_adds_the_last_line_of_a_template(r):
     r.store({"a.yaml": "a: 1", "t": "echo first >&2; echo last >&2; echo text; exit 3", "s.age": "x"})
     for options, error in [
