@@ -106,8 +106,10 @@ int delivery_refuse_spared(const struct delivery *d, const struct content *conte
         if (!spared_by_options(&destination->spared, path))
             continue;
         if (destination->spared.state != NULL && span_eq(path, span_of(destination->spared.state)))
-            return content_refuse(node->key, "has the name of pull's state; remove the key", e);
-        return content_refuse(node->key, "matches --exclude; remove the key or the pattern", e);
+            return content_refuse(
+                node->key, "has the name of pull's state, so it cannot be delivered here", e);
+        return content_refuse(
+            node->key, "matches --exclude, so it cannot be delivered; narrow the pattern", e);
     }
     return 0;
 }

@@ -148,7 +148,8 @@ int destination_read_marks(struct destination *d, struct err *e)
         return rc;
     if (bytes == MARKS_BYTES && parse_first_marks(line, &now, &marks))
         return destination_write_marks(d, marks, e);
-    return err_set(e, ERR_MALFORMED, "%s is damaged; remove it, and reload the service",
+    return err_set(e, ERR_MALFORMED,
+                   "%s is damaged; remove it, and check the files before you reload the service",
                    d->marks_path.ptr);
 }
 
@@ -231,8 +232,8 @@ static int refuse_strangers(const struct destination *d, const struct files *fil
     if (inner_state != NULL && d->spared.state == NULL)
         err_add(e, ". The destination holds a state, so it may need to be the --state-dir");
     else if (destination_can_lose_state(d))
-        err_add(e, ". If an earlier container wrote it, empty the volume once, and keep the state "
-                   "in it with --state-dir");
+        err_add(e, ". If an earlier container wrote it, move the files out of the volume once, and "
+                   "keep the state in it with --state-dir");
     return rc;
 }
 

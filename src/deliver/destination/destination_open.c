@@ -20,29 +20,42 @@
 #define STAGE          "new"
 #define RECORD         "destination"
 
+/* With a longer path, a message could cut its command, which would then name another directory. */
+#define ADVISED_PATH_MAX_BYTES 160
+
 /* Whoever can write the state chooses the files that pull goes back to. The commands cover the
- * stage too, because the usual cause is a chown -R or chmod -R of a volume. */
+ * stage too, because the usual cause is a chown -R or chmod -R of a volume. Root is told no chown,
+ * because it can run pull as the owner, and taking the state would lock the owner's pull out. */
 static int check_trust(const struct stat *status, const char *state_path, struct err *e)
 {
-    struct buf word = {0};
-    int rc = 0;
+    struct buf word = {0}, advice = {0};
 
+    if (status->st_uid == geteuid() && (status->st_mode & S_IWOTH) == 0)
+        return 0;
     shell_word(&word, span_of(state_path));
 
     const char *state = buf_cstr(&word);
 
-    if (status->st_uid != geteuid())
-        rc = err_set(e, ERR_USAGE,
-                     "the state of pull belongs to user %u, but pull runs as user %u. Run pull as "
-                     "user %u, or, if you trust that user, run as root: chown -R %u %s",
-                     status->st_uid, geteuid(), status->st_uid, geteuid(), state);
-    else if ((status->st_mode & S_IWOTH) != 0)
-        rc = err_set(e, ERR_USAGE,
-                     "the state of pull must have mode 700, but all users can write to it. If you "
-                     "trust them, run: chmod 700 %s %s/" STAGE,
-                     state, state);
+    if (status->st_uid != geteuid()) {
+        err_set(
+            e, ERR_USAGE,
+            "the state of pull belongs to user %u, but pull runs as user %u. Run pull as user %u",
+            status->st_uid, geteuid(), status->st_uid);
+        if (geteuid() != 0)
+            buf_printf(&advice,
+                       ". If you trust that user, and it no longer runs this pull, run as root: "
+                       "chown -R %u %s",
+                       geteuid(), state);
+    } else {
+        err_set(e, ERR_USAGE,
+                "the state of pull must have mode 700, but all users can write to it");
+        buf_printf(&advice, ". If you trust them, run: chmod 700 %s %s/" STAGE, state, state);
+    }
+    if (word.len <= ADVISED_PATH_MAX_BYTES)
+        err_add(e, buf_cstr(&advice));
     buf_fini(&word);
-    return rc;
+    buf_fini(&advice);
+    return ERR_USAGE;
 }
 
 /* Kubernetes opens all directories of a volume to a group. We close ours again, but trust none that
@@ -216,6 +229,10 @@ bool destination_is_state_of_another(const struct destination *d, const char *na
     return is_of_another;
 }
 
+/* Only for a destination that is gone. With the state of one that is still there, pull would delete
+ * files that it has never written here. */
+#define MOVED_ADVICE ". If the destination has moved, remove the file `" RECORD "` from the state"
+
 static int check_record(const struct destination *d, int home, struct err *e)
 {
     struct buf owner = {0};
@@ -226,10 +243,8 @@ static int check_record(const struct destination *d, int home, struct err *e)
     if (rc != 0 && rc != -ENOENT)
         rc = err_set(e, rc, "%s", why.text);
     else if (!is_our_state(d, home, &owner))
-        rc = err_set(e, ERR_USAGE,
-                     "%s is the state of %s; choose another --state-dir. If the destination has "
-                     "moved, remove the file `" RECORD "` from the state",
-                     d->work_path.ptr, owner.ptr);
+        rc = err_set(e, ERR_USAGE, "%s is the state of %s; choose another --state-dir%s",
+                     d->work_path.ptr, owner.ptr, exists(owner.ptr) ? "" : MOVED_ADVICE);
     else if (home == d->parent)
         rc = has_record ? state_file_remove(destination_state(d), RECORD, e) : 0;
     else if (!span_eq(buf_as_span(&owner), buf_as_span(&d->path)))
@@ -392,8 +407,10 @@ static int open_and_move(struct destination *d, struct destination *old, const c
 
     if (rc != 0 || (old_rc != 0 && is_used(d->marks_path.ptr)))
         return rc;
+    if (old_rc == ERR_USAGE || old_rc == ERR_MALFORMED) /* these end with their own advice */
+        return err_set(e, old_rc, "%s", why.text);
     if (old_rc != 0)
-        return err_set(e, old_rc, "%s; copy that state into %s, or remove it", why.text, state_dir);
+        return err_set(e, old_rc, "%s; copy that state into %s", why.text, state_dir);
     if (has_old && take_over(d, old, e) != 0)
         return err_wrap(e, "move %s", old->work_path.ptr);
     if (has_old)

@@ -94,7 +94,7 @@ static const char *obstacle(const struct files *f, const struct file_walk *w)
                         "the directory away"
                       : "is a file, but the key is a directory; to write its keys as one file, add "
                         "--format json. If push has split your file into these keys, push it again "
-                        "with --format raw --delete";
+                        "with --format raw";
     return w->depth > FILES_DEPTH_MAX ? "was not written by pull" : NULL;
 }
 

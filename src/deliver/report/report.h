@@ -44,7 +44,7 @@
 /* For people who see that a machine has failed. */
 #define REPORT_OUTPUT_HINT                                                                         \
     "The output of a failed command is in the log of pull on that machine. With pull "             \
-    "--report-output, its last line is shown here.\n"
+    "--report-output, its last line is shown here, even if it has a secret.\n"
 /* For people who have waited for a lock in vain. */
 #define REPORT_LOCK_HINT                                                                           \
     "To free the lock, repair its holder, or stop the holder's pull or copse lock"

@@ -108,7 +108,9 @@ def test_state_is_for_one_destination():
         m.ctl("pull", "/web", "dest.d/dest")
         for *words, owner in ((*ELSEWHERE, "/web", "b/dest", "dest"), ("/web", "state/dest", "dest"),
                               ("--state-dir", "dest.d", "/web", "b/dest", "dest.d/dest")):
-            assert "is the state of %s;" % (m.home.resolve() / owner) in m.ctl("pull", *words, status=1).stderr
+            assert "is the state of %s; choose another --state-dir\n" % (m.home.resolve() / owner) in m.ctl("pull", *words, status=1).stderr
+        m.dest.rename(m.home / "b/dest")
+        assert "remove the file `destination`" in m.ctl("pull", *ELSEWHERE, "/web", "b/dest", status=1).stderr
         (m.home / "state" / STATE / "destination").unlink()
         m.ctl("pull", *ELSEWHERE, "/web", "b/dest")
 
@@ -141,7 +143,7 @@ def test_next_container_goes_on_in_a_volume():
             "$@" --state-dir one/dest --reload false /web/1 one/dest
             "$@" --state-dir two/dest /web/2 two/dest""")
         loud, _, quiet = text.partition("quiet")
-        wanted = "Warning: one/dest: is a mount point", "earlier container", "same mount", "Read-only file system"
+        wanted = "Warning: one/dest: is a mount point", "move the files out of the volume", "same mount", "Read-only file system"
         assert all(any(words in line and "--state-dir" in line for line in loud.splitlines()) for words in wanted), text
         assert "Warning" not in quiet and sorted(os.listdir(m.home / "volume")) == [STATE, "b"] and os.listdir(m.home / "one") == ["dest"]
 
@@ -151,18 +153,59 @@ def follow_advice(error, start):
     subprocess.run(start + error.split(": " + start)[1], shell=True, check=True)
 
 
-def test_advice_after_chown_or_chmod_of_a_volume_works():
+def pull_as(m, user, *options, status=0):
+    """Returns the output. The user may open all files, because the program and the directory of the test may be private."""
+    needs("setpriv")
+    words = ["setpriv", "--reuid", str(user), "--inh-caps", "+dac_override", "--ambient-caps", "+dac_override"]
+    with Background(words + m.ctl_words("pull", *options, "/web", "dest"), cwd=m.home) as pull:
+        assert pull.ended() == status, pull.text()
+        return pull.text()
+
+
+def test_only_the_user_of_the_service_is_advised_to_take_the_state():
     if os.geteuid() != 0:
         raise Skipped("only root can give files away")
     with Machine() as m:
         m.store({"a": "1"})
         m.pull(*INSIDE)
-        for command, argument in ("chown", "4242:4242"), ("chmod", "777"):
-            subprocess.run([command, "-R", argument, m.dest], check=True)
-            m.store({"a": command})
-            follow_advice(m.pull(*INSIDE, status=1).stderr, command)
+        follow_advice(pull_as(m, 4242, *INSIDE, status=1), "chown")
+        assert m.pull(*INSIDE, status=1).stderr.endswith("Run pull as user 4242\n")
+        m.store({"b": "2"})
+        subprocess.run(["chown", "4242", m.dest, m.dest / "a"], check=True)
+        pull_as(m, 4242, *INSIDE)
+        assert delivered(m) == {"a": b"1", "b": b"2"}
+
+
+def test_advice_after_chmod_works():
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.pull()
+        for directory in m.home / STATE, m.dest:  # the first state has yet to move into the destination
+            subprocess.run(["chmod", "-R", "777", directory], check=True)
+            m.store({"a": directory.name})
+            follow_advice(m.pull(*INSIDE, status=1).stderr, "chmod")
             m.pull(*INSIDE)
-            assert delivered(m) == {"a": command.encode()} and (m.dest / "a").stat().st_uid == 4242
+            assert delivered(m) == {"a": directory.name.encode()}
+
+
+def test_no_command_is_advised_that_the_message_would_cut():
+    with Machine() as m:
+        m.store("1")
+        m.pull("--state-dir", "s" * 250)
+        (m.home / ("s" * 250) / STATE).chmod(0o777)
+        m.fails(1, "all users can write to it\n", "--state-dir", "s" * 250)
+
+
+def test_advice_for_a_damaged_list_of_names_works():
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.pull()
+        (m.home / STATE / "names").write_text("?")
+        m.fails(1, "/names is damaged; remove it, and move the delivered files out of the destination")
+        (m.home / STATE / "names").unlink()
+        (m.dest / "a").rename(m.home / "a")
+        m.pull()
+        assert delivered(m) == {"a": b"1"}
 
 
 def test_state_that_cannot_be_opened_names_its_owner():

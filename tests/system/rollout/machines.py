@@ -21,7 +21,8 @@ HEALTH = "--health", "test ! -e sick && ! grep -qs bad dest", "--bake", "100ms"
 RENDER = "--render", "sed -n 's/.*\"port\": *\"\\([a-z0-9]*\\)\".*/\\1/p'"
 CRC_TABLE = [functools.reduce(lambda crc, _: crc >> 1 ^ (0x82f63b78 if crc & 1 else 0), range(8), byte) for byte in range(256)]
 TEMPLATED = "--render", "tr -dc a-z0-9 | sed s/port//; echo", "--template"  # any template, and the file is the port
-OUTPUT_HINT = "The output of a failed command is in the log of pull on that machine. With pull --report-output, its last line is shown here.\n"
+OUTPUT_HINT = ("The output of a failed command is in the log of pull on that machine. With pull --report-output, its last line is shown here, "
+               "even if it has a secret.\n")
 
 
 class Site(contextlib.ExitStack):
