@@ -82,13 +82,10 @@ static void role(void *ctx, enum consensus_role role, uint64_t term, uint64_t le
     atomic_store_explicit(&e->published.has_leader, leader != 0, memory_order_relaxed);
     leadership_follow(&e->leadership, leader);
     cluster_time_lead(&e->time, leads);
-    e->admission.credit_bytes = 0;
     membership_sync_want(&e->membership_sync);
-    writes_look_again(&e->writes);
+    writes_follow_role(&e->writes, leads);
     if (leads)
         peer_stats_forget_followers(&e->peer_messages.stats);
-    else
-        e->writes.expiring = 0; /* the next leader proposes what is due */
 }
 
 static void send_message(void *ctx, struct peer_message *m)

@@ -30,7 +30,7 @@ static void take_proposal(struct engine *e, struct proposal *p)
              renewals_hold(&e->renewals, p))
         return;
     else if (p->objection != NULL)
-        mail_queue_add(&e->writes.postponed, &p->mail);
+        postponed_writes_add(&e->writes, p);
     else
         writes_add(&e->writes, p);
 }
@@ -139,7 +139,7 @@ static void take_mail(struct engine *e)
             break;
         case MAIL_SNAPSHOT:
             snapshot_ended(&e->snapshots, mail);
-            e->memory_use.look_ms = 0;
+            memory_use_want_look(&e->memory_use);
             break;
         case MAIL_NOTE:
             lineage_note_ended(&e->lineage_note, e->env.now_ms);
@@ -329,11 +329,8 @@ static void install_snapshot(struct engine *e)
         return;
     writes_unsure(&e->writes);
     state_machine_replace(&e->state, &j->loaded, watches_lose);
-    atomic_store(&e->install.unloaded, false);
-    e->memory_use.look_ms = 0;
-    snapshot_installed(&e->snapshots, &j->mark, j->bytes);
-    log_info("install.done", LOG_U("index", j->mark.index), LOG_U("bytes", j->bytes));
-    install_finish(&e->install);
+    install_done(&e->install);
+    memory_use_want_look(&e->memory_use);
     lineage_rebase(&e->guard.own, e->state.index, e->state.term, &e->guard.leader);
     lineage_guard_applied(&e->guard, e->state.index);
     consensus_installed(e->env.consensus, e->env.now_ms);
@@ -520,8 +517,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     e->admission = (struct admission){.use = &e->memory_use};
     e->checkup =
         (struct checkup){.env = env, .log = &e->log, .state = &e->state, .reports = &e->reports};
-    writes_init(&e->writes, env, &e->admission);
-    e->writes.checkup = &e->checkup;
+    writes_init(&e->writes, env, &e->admission, &e->checkup);
     e->feature_level = (struct feature_level){
         .env = env, .state = &e->state, .writes = &e->writes, .reports = &e->reports};
     e->renewals = (struct renewals){.env = env, .state = &e->state, .writes = &e->writes};
@@ -566,7 +562,7 @@ static int first_turn(struct engine *e, bool fresh, struct err *err)
     if (fresh)
         consensus_hurry_first_election(e->env.consensus);
     else
-        e->peer_messages.votes_ms = e->env.now_ms + e->env.election_ms;
+        peer_messages_delay_votes(&e->peer_messages);
     announcement_turn(&e->announcement);
     writes_submit(&e->writes, e->state.term);
     if (consensus_role(e->env.consensus) == CONSENSUS_LEADER) {

@@ -253,7 +253,7 @@ void engine_measured(struct engine *e, uint64_t memory_bytes, uint64_t disk_free
 
 void engine_replace_snapshot(struct engine *e, uint64_t index)
 {
-    atomic_store(&e->snapshots.lost_index, index);
+    snapshot_note_lost(&e->snapshots, index);
     engine_poke(e);
 }
 

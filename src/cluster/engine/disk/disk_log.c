@@ -175,3 +175,18 @@ void disk_log_cut(const struct engine_env *env, struct peer_message *m, bool pau
     if (m->append.commit > prev + keep)
         m->append.commit = prev + keep;
 }
+
+void disk_log_count(struct disk_log *log, const struct log_entries *r)
+{
+    for (size_t i = 0; i < r->n; i++)
+        log->payload_bytes += r->entries[i].payload->len;
+}
+
+int disk_log_replay(struct disk_log *log, const struct consensus_boot *boot, bool is_alone,
+                    struct err *err)
+{
+    log->may_lack_room = is_alone;
+    int rv = consensus_start(log->env->consensus, boot, log->env->now_ms, err);
+    log->replay_bytes = 0;
+    return rv;
+}

@@ -23,6 +23,11 @@ struct disk_log {
 /* Reads the log that is there behind the snapshot that R knows, into R; or makes a new one. */
 int disk_log_open(struct disk_log *log, const struct engine_conf *conf, struct log_entries *r,
                   struct wal_info *info, struct err *err) CP_MUST_CHECK;
+/* Counts the entries that the start keeps, because they too make the next snapshot due. */
+void disk_log_count(struct disk_log *log, const struct log_entries *r);
+/* Starts consensus, which replays the log. A member that IS_ALONE starts on a full disk too. */
+int disk_log_replay(struct disk_log *log, const struct consensus_boot *boot, bool is_alone,
+                    struct err *err) CP_MUST_CHECK;
 
 uint64_t disk_log_state(void *log, uint64_t term, uint64_t vote);
 uint64_t disk_log_entries(void *log, uint64_t first, const struct log_entry *entries, unsigned n);

@@ -161,3 +161,12 @@ void install_finish(struct install *i)
     mem_free(i->job);
     i->job = NULL;
 }
+
+void install_done(struct install *i)
+{
+    const struct install_job *j = i->job;
+    atomic_store(&i->unloaded, false);
+    snapshot_installed(i->snapshots, &j->mark, j->bytes);
+    log_info("install.done", LOG_U("index", j->mark.index), LOG_U("bytes", j->bytes));
+    install_finish(i);
+}

@@ -40,8 +40,10 @@ void install_begin(struct install *i, const struct snapshot_mark *mark);
 /* The mail of the job came. */
 void install_ended(struct install *i);
 /* While there is a job: starts it when it is time, again after an error that may pass. Returns it
- * once it has loaded the snapshot; call install_finish then. */
+ * once it has loaded the snapshot; call install_done then. */
 struct install_job *install_step(struct install *i);
+/* What the job has loaded is now the state. Lets reads pass again, and frees the job. */
+void install_done(struct install *i);
 /* At the end of the engine, which the job has seen: waits for it. The next start finds the file. */
 void install_stop(struct install *i);
 /* Frees the job, if there is one. Its mail must have been taken. */

@@ -341,3 +341,8 @@ void snapshot_drop(struct mail *mail)
 {
     mem_free(CP_CONTAINER_OF(mail, struct snapshot_job, job.mail));
 }
+
+void snapshot_note_lost(struct snapshotter *s, uint64_t index)
+{
+    atomic_store(&s->lost_index, index);
+}

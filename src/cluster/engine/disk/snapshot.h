@@ -70,3 +70,5 @@ void snapshot_drop(struct mail *mail);
 bool snapshot_check_file(struct snapshotter *s, uint64_t index);
 /* Any thread, when there is a new one: removes all but the newest, and one to fall back to. */
 void snapshot_purge(const struct engine_conf *conf);
+/* Any thread: the file of that snapshot is unusable, so another must be written. */
+void snapshot_note_lost(struct snapshotter *s, uint64_t index);

@@ -24,8 +24,8 @@ void founding_hear(struct founding *f, const struct frame *frame)
     struct known_peer *peer = member_reports_find(f->reports, frame->from);
     if (peer == NULL)
         return;
-    peer->has_told_founding = f->has_news = true;
-    peer->founding_id = frame->founding_id;
+    member_reports_note_founding(peer, frame->founding_id);
+    f->has_news = true;
 }
 
 /* Returns the id of a connected member that differs from ours, or 0. */

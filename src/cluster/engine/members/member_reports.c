@@ -303,3 +303,9 @@ void member_reports_status(struct member_reports *reports, uint64_t id, struct m
     out->since_ns =
         clock_wall_ns(reports->env->clock) - (int64_t)num_excess(now_ms, since_ms) * NS_PER_MS;
 }
+
+void member_reports_note_founding(struct known_peer *peer, uint64_t founding_id)
+{
+    peer->has_told_founding = true;
+    peer->founding_id = founding_id;
+}

@@ -86,3 +86,5 @@ struct voter_count {
 /* This member counts too, with OWN_CONDITION. */
 struct voter_count member_reports_count_voters(struct member_reports *reports,
                                                unsigned own_condition);
+/* Engine thread: PEER has sent its founding id, which counts until its next stream. */
+void member_reports_note_founding(struct known_peer *peer, uint64_t founding_id);

@@ -166,3 +166,8 @@ void admission_explain(const struct admission *a, const struct memory_shortage *
                why->memory_limit_bytes / MIB,
                is_too_large(why) ? "write less at a time" : "delete keys");
 }
+
+void admission_drop_credit(struct admission *a)
+{
+    a->credit_bytes = 0;
+}

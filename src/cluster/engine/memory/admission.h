@@ -29,6 +29,8 @@ struct admission {
  * a->compaction. */
 enum admission_verdict admission_judge(struct admission *a, struct blob *command,
                                        uint64_t ahead_bytes, struct memory_shortage *why);
+/* Makes the next write take a look, because another leader may have used the room. */
+void admission_drop_credit(struct admission *a);
 /* Appends the figures and the remedy, for the client. Any member. */
 void admission_explain(const struct admission *a, const struct memory_shortage *why,
                        struct buf *out);

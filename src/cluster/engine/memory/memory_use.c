@@ -85,3 +85,8 @@ void memory_use_look(struct memory_use *use)
         atomic_store(&budget->wants_pins_back,
                      use->blocked_ms != 0 && now_ms >= use->blocked_ms + READER_PATIENCE_MS);
 }
+
+void memory_use_want_look(struct memory_use *use)
+{
+    use->look_ms = 0;
+}

@@ -26,6 +26,8 @@ struct memory_use {
 void memory_use_divide(struct memory_use *use);
 /* Does all of it, at the end of a turn in which a look is due. */
 void memory_use_look(struct memory_use *use);
+/* Makes a look due, because a snapshot has ended or has replaced the data. */
+void memory_use_want_look(struct memory_use *use);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: not by time. */
 static inline uint64_t memory_use_deadline_ms(const struct memory_use *use)
 {

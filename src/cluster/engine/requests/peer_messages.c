@@ -142,3 +142,8 @@ void peer_messages_receive(struct peer_messages *p, struct frame *f, bool paused
         disk_log_cut(p->env, m, paused);
     consensus_receive(p->env->consensus, m, p->env->now_ms);
 }
+
+void peer_messages_delay_votes(struct peer_messages *p)
+{
+    p->votes_ms = p->env->now_ms + p->env->election_ms;
+}

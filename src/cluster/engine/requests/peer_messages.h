@@ -26,3 +26,5 @@ void peer_messages_receive(struct peer_messages *p, struct frame *f, bool paused
 void peer_messages_leave(struct peer_messages *p, struct frame *f);
 /* F was taken out of the mailbox. */
 void peer_messages_taken(struct peer_messages *p, const struct frame *f);
+/* After a restart: this member does not vote for one election timeout. */
+void peer_messages_delay_votes(struct peer_messages *p);

@@ -31,3 +31,8 @@ uint64_t postponed_writes_deadline_ms(const struct writes *w)
 {
     return w->postponed.first != NULL ? w->env->now_ms + LOOK_MS : UINT64_MAX;
 }
+
+void postponed_writes_add(struct writes *w, struct proposal *p)
+{
+    mail_queue_add(&w->postponed, &p->mail);
+}

@@ -16,9 +16,11 @@
 #define RETRY_MS   20
 #define FOREIGN_MS 1000 /* a forwarded write waits for admission; then it goes back */
 
-void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission)
+void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission,
+                 const struct checkup *checkup)
 {
-    *w = (struct writes){.env = env, .admission = admission, .forwarding.session = rand_u64()};
+    *w = (struct writes){
+        .env = env, .admission = admission, .checkup = checkup, .forwarding.session = rand_u64()};
     pending_writes_init(&w->waiting, rand_u64() >> 1);
 }
 
@@ -73,10 +75,16 @@ void writes_add_own(struct writes *w, struct blob *command)
     push(w, command, &t);
 }
 
+void writes_add_expiry(struct writes *w, struct blob *command)
+{
+    writes_add_own(w, command);
+    w->expiring++;
+}
+
 void writes_add_backdated(struct writes *w, struct blob *command)
 {
     struct batch *b = &w->batch;
-    writes_add_own(w, command);
+    writes_add_expiry(w, command);
     struct log_entry entry = b->entries[b->n - 1];
     struct ticket t = b->tickets[b->n - 1];
     memmove(b->entries + 1, b->entries, (b->n - 1) * sizeof(*b->entries));
@@ -527,4 +535,12 @@ uint64_t writes_deadline_ms(const struct writes *w)
     if (w->batch.gathers_until_ms != 0)
         return w->batch.gathers_until_ms;
     return w->admission->use->state->index > w->batch.judged_index ? 0 : w->forwarding.retry_ms;
+}
+
+void writes_follow_role(struct writes *w, bool leads)
+{
+    admission_drop_credit(w->admission);
+    writes_look_again(w);
+    if (!leads)
+        w->expiring = 0; /* the next leader proposes what is due */
 }

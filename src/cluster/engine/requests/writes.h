@@ -69,7 +69,8 @@ static inline struct proposal *writes_dequeue(struct mail_queue *q)
     return q->first != NULL ? CP_CONTAINER_OF(mail_queue_take(q), struct proposal, mail) : NULL;
 }
 
-void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission);
+void writes_init(struct writes *w, const struct engine_env *env, struct admission *admission,
+                 const struct checkup *checkup);
 void writes_fini(struct writes *w);
 
 /* ---- route_writes.c ---- */
@@ -79,6 +80,8 @@ void writes_add(struct writes *w, struct proposal *p);
 /* A command of the engine's own, which nobody waits for: dropped when it cannot go its way now.
  * Takes the reference. */
 void writes_add_own(struct writes *w, struct blob *command);
+/* The same for a COMMAND_EXPIRE, which counts in `expiring`. */
+void writes_add_expiry(struct writes *w, struct blob *command);
 /* The same, but COMMAND goes to the front of the batch and keeps its own stamp. If the log has a
  * later stamp, it gets that one. Only for a leader that has submitted a command in its term. */
 void writes_add_backdated(struct writes *w, struct blob *command);
@@ -94,6 +97,8 @@ void writes_no_memory(struct writes *w, const struct frame *f);
 void writes_submit(struct writes *w, uint64_t applied_term);
 /* Leadership may have moved, or an entry of another term was applied. */
 void writes_look_again(struct writes *w);
+/* This member has a new role or term. */
+void writes_follow_role(struct writes *w, bool leads);
 /* The state was replaced: what was under way may be in it. */
 void writes_unsure(struct writes *w);
 /* When what is kept is to be tried again, monotonic ms; UINT64_MAX: not by time. */
@@ -101,6 +106,8 @@ uint64_t writes_deadline_ms(const struct writes *w);
 
 /* ---- postponed_writes.c ---- */
 
+/* Holds P until its objection is gone. */
+void postponed_writes_add(struct writes *w, struct proposal *p);
 /* Lets go what nothing stands against any more, and refuses what has waited long enough. */
 void postponed_writes_turn(struct writes *w);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: nothing is held. */

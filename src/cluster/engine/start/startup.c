@@ -111,9 +111,7 @@ static int take_up_log(const struct startup *s, struct log_entries *r, bool fres
         rv = check_members(s, r, err);
     if (rv != 0)
         return rv;
-    /* What stands behind the snapshot makes the next one due, whoever wrote it. */
-    for (size_t i = 0; i < r->n; i++)
-        s->log->payload_bytes += r->entries[i].payload->len;
+    disk_log_count(s->log, r);
     if (r->n == 0 && r->end.base_index == 0 && !s->conf->joins)
         return found_cluster(s, r, err);
     return s->conf->force_new ? force_new_cluster(s, r, err) : 0;
@@ -172,7 +170,7 @@ static int start_consensus(const struct startup *s, const struct log_entries *r,
         boot.snapshot = &s->snapshots->newest;
     env_begin_turn(s->env);
     s->state->consensus = s->env->consensus = consensus_new(&conf, s->ops, s->log);
-    int rv = consensus_start(s->env->consensus, &boot, s->env->now_ms, err);
+    int rv = disk_log_replay(s->log, &boot, is_alone_already(s, r), err);
     if (rv == ERR_CORRUPT) {
         err_add(err, "; " LOG_WHAT_TO_DO);
         err_wrap(err, "%s", s->conf->dir->wal);
@@ -200,11 +198,9 @@ static int start(const struct startup *s, struct log_entries *r, bool *fresh, st
         return rv;
     *fresh = info.fresh;
     s->state->replayed_index = info.fresh ? 0 : r->end.base_index + r->n;
-    s->log->may_lack_room = is_alone_already(s, r);
     start_time(s, r, stamp_ns);
     lineage_note_open(s->lineage_note, r, s->lineage);
     rv = start_consensus(s, r, err);
-    s->log->replay_bytes = 0;
     if (rv != 0)
         return rv;
     uint64_t last = consensus_last_index(s->env->consensus);

@@ -86,7 +86,6 @@ static void catch_up_in_order(const struct state_machine *state, struct writes *
                            : when_due(state->store, 1, last_ns, now_ns) - 1;
         writes_add_backdated(writes, command_encode(&c));
     }
-    writes->expiring = COMMANDS_MAX;
 }
 
 void expiry_turn(const struct engine_env *env, const struct state_machine *state,
@@ -104,6 +103,6 @@ void expiry_turn(const struct engine_env *env, const struct state_machine *state
         return;
     }
     const struct command c = {.kind = COMMAND_EXPIRE, .expire_max = expire_max};
-    for (; writes->expiring < num_min(due.count / expire_max + 1, COMMANDS_MAX); writes->expiring++)
-        writes_add_own(writes, command_encode(&c));
+    while (writes->expiring < num_min(due.count / expire_max + 1, COMMANDS_MAX))
+        writes_add_expiry(writes, command_encode(&c));
 }
