@@ -64,13 +64,19 @@ void roll_render_urls(struct buf *b, const struct span *urls, unsigned n)
     buf_char(b, ']');
 }
 
-void roll_render(struct buf *b, const struct roll_row *m)
+void roll_render_fields(struct buf *b, const struct roll_row *m)
 {
-    buf_printf(b, "{\"id\":\"%" PRIx64 "\",\"name\":", m->id);
+    buf_printf(b, "\"id\":\"%" PRIx64 "\",\"name\":", m->id);
     jsonw_str(b, m->info.name);
     buf_lit(b, ",\"peerURLs\":");
     roll_render_urls(b, m->info.peer_urls, m->info.n_peer_urls);
     buf_lit(b, ",\"clientURLs\":");
     roll_render_urls(b, m->info.client_urls, m->info.n_client_urls);
+}
+
+void roll_render(struct buf *b, const struct roll_row *m)
+{
+    buf_char(b, '{');
+    roll_render_fields(b, m);
     buf_char(b, '}');
 }

@@ -27,3 +27,5 @@ void roll_join_urls(struct buf *b, const struct span *urls, unsigned n, const ch
 /* As /v2/members writes them. */
 void roll_render_urls(struct buf *b, const struct span *urls, unsigned n);
 void roll_render(struct buf *b, const struct roll_row *m);
+/* The same without the braces, so that the caller can add fields. */
+void roll_render_fields(struct buf *b, const struct roll_row *m);

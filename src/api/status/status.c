@@ -52,8 +52,8 @@ static void add_member(struct buf *b, const struct survey *s, const struct surve
     };
     const struct member_report *r = &m->status.report;
     bool known = m->status.has_report;
-    roll_render(b, m->row);
-    b->len--; /* reopens the object */
+    buf_char(b, '{');
+    roll_render_fields(b, m->row);
     add_text(b, "role", role_of(s, m));
     add_text(b, "state", states[m->state]);
     add_number(b, "unreachableSeconds", m->unreachable_s);
