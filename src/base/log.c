@@ -2,6 +2,7 @@
 #include "base/log.h"
 
 #include "base/clock.h"
+#include "base/hide_passwords.h"
 #include "base/json/jsonw.h"
 
 #include <errno.h>
@@ -349,6 +350,7 @@ void log_event(struct log_site *site, enum log_level level, const char *event,
         render_event(&line, level, "log.left_out",
                      (const struct log_pair[]){LOG_S("of", event), LOG_U("lines", left_out), {0}});
     render_event(&line, level, event, pairs);
+    hide_passwords(&line);
     if (!put_line_everywhere(buf_as_span(&line)))
         atomic_fetch_add_explicit(&site->left_out, left_out + 1, memory_order_relaxed);
     buf_fini(&line);

@@ -1,5 +1,6 @@
 #include "base/systemd.h"
 
+#include "base/hide_passwords.h"
 #include "base/listen.h"
 #include "base/log.h"
 #include "base/num.h"
@@ -79,9 +80,14 @@ void systemd_tell(const struct systemd *s, const char *fmt, ...)
     va_start(args, fmt);
     int n = vsnprintf(text, sizeof(text), fmt, args);
     va_end(args);
+    if (n <= 0 || n >= TEXT_BYTES)
+        return;
+    struct buf shown = {0};
+    buf_add(&shown, text, (size_t)n);
+    hide_passwords(&shown);
     /* A manager that does not listen is none of our business. */
-    if (n > 0 && n < TEXT_BYTES)
-        (void)!send(s->fd, text, (size_t)n, MSG_NOSIGNAL | MSG_DONTWAIT);
+    (void)!send(s->fd, shown.ptr, shown.len, MSG_NOSIGNAL | MSG_DONTWAIT);
+    buf_fini(&shown);
 }
 
 static int take_socket(struct activated *a, int fd, struct span name, struct err *e)

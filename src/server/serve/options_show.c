@@ -1,6 +1,7 @@
 /* options_show: the table for people: --help, and a configuration file of all settings. */
 #include "server/serve/options_show.h"
 
+#include "base/hide_passwords.h"
 #include "base/voice.h"
 #include "server/serve/options_priv.h"
 
@@ -134,7 +135,11 @@ void options_print_given(const struct options *o, FILE *out)
         if (d->group > GROUP_PROGRAM || o->from[row] == FROM_DEFAULT)
             continue;
         fprintf(out, "%s: ", d->flag);
-        print_text(out, options_is_secret(d) ? "(hidden)" : o->given[row]);
+        struct buf value = {0};
+        buf_span(&value, span_of(options_is_secret(d) ? "(hidden)" : o->given[row]));
+        hide_passwords(&value);
+        print_text(out, buf_cstr(&value));
+        buf_fini(&value);
         fprintf(out, "  # from %s\n", options_source_name(o, row, o->from[row], room));
     }
 }

@@ -3,6 +3,7 @@
 #include "api/api.h"
 #include "api/keys/listing_cache.h"
 #include "base/descriptors.h"
+#include "base/hide_passwords.h"
 #include "base/log.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
@@ -585,8 +586,13 @@ void serve_main(int argc, char **argv)
     bool written = ferror(stdout) == 0;
     if ((fclose(stdout) != 0 || !written) && rv == 0)
         rv = err_set(&e, -EIO, "the output could not be written");
-    if (rv != 0)
-        fprintf(stderr, "copse: %s\n", e.text);
+    if (rv != 0) {
+        struct buf line = {0};
+        buf_printf(&line, "copse: %s\n", e.text);
+        hide_passwords(&line);
+        fputs(buf_cstr(&line), stderr);
+        buf_fini(&line);
+    }
     options_fini(&s.options);
     /* No return: the engine was left, and from here it can still be reached. */
     exit(rv == 0 ? EXIT_SUCCESS : e.code == ERR_USAGE ? EXIT_USAGE : EXIT_FAILED);
