@@ -159,10 +159,10 @@ static enum v2_code judge_steps(const struct api_call *call, struct span key, ui
         return V2_OK;
     buf_printf(cause,
                "the steps would push index %" PRIu64 " out of the history: first raise its limit "
-               "with `copse history --keep %" PRIu64 "s --max-bytes %" PRIu64 "M ",
+               "with the options --keep %" PRIu64 "s --max-bytes %" PRIu64 "M of copse history, "
+               "for the directory ",
                to, rule->age_s, (bytes >> 20) + 1);
     buf_span(cause, past_rule_key(rule));
-    buf_char(cause, '`');
     return V2_TOO_MANY_KEYS;
 }
 

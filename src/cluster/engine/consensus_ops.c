@@ -109,8 +109,8 @@ CP_NORETURN static void stop_outdated(void *ctx, uint64_t acknowledged, uint64_t
     log_error("member.outdated", LOG_U("acknowledged", acknowledged), LOG_U("has", last),
               LOG_S("dir", engine_of(ctx)->conf.dir->path),
               LOG_S("reason", "this directory is an older copy of the member's data"),
-              LOG_S("do", "move this directory away. Then put the newest data back; or else remove "
-                          "the member, and add it again"));
+              LOG_S("do", "stop the service, and move this directory away. Then put the newest data "
+                          "back; or else remove the member, and add it again"));
     _exit(EXIT_FAILURE);
 }
 

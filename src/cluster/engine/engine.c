@@ -215,8 +215,9 @@ static void end_if_data_is_lost(const struct engine *e)
               LOG_S("dir", e->conf.dir->path),
               LOG_S("reason", "this member has already been bootstrapped, but its data directory "
                               "is new: it has lost its data and could vote twice"),
-              LOG_S("do", "move this directory away. Then put the member's data back, or correct "
-                          "--data-dir; or else remove the member, and add it again"));
+              LOG_S("do", "stop the service, and move this directory away. Then put the member's "
+                          "data back, or correct --data-dir; or else remove the member, and add it "
+                          "again"));
     _exit(e->conf.lost_data_status != 0 ? e->conf.lost_data_status : EXIT_FAILURE);
 }
 

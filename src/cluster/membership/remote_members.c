@@ -1,6 +1,7 @@
 #include "cluster/membership/remote_members.h"
 
 #include "base/json/gojson_object.h"
+#include "base/shell_word.h"
 
 #include <inttypes.h>
 
@@ -94,6 +95,22 @@ int remote_members_may_found(const struct remote_members *r, struct span from,
     return m->n_client_urls > 0 ? bootstrapped(ERR_USAGE, self->id, self->name, e) : 0;
 }
 
+void remote_members_advise_add(struct buf *out, const struct remote_members *r, struct span from,
+                               const struct founder *self)
+{
+    struct span endpoint = SPAN("http://HOST:PORT");
+    for (const struct command_member *m = r->m; m < r->m + r->n; m++)
+        for (unsigned i = 0; m->n_client_urls > 0 && i < m->n_peer_urls; i++)
+            if (r->n == 1 || initial_cluster_same_address(m->peer_urls[i], from))
+                endpoint = m->client_urls[0];
+    buf_lit(out, "copse member add ");
+    shell_word(out, self->name);
+    buf_char(out, ' ');
+    shell_word(out, self->peer_urls[0]);
+    buf_lit(out, " --endpoints ");
+    shell_word(out, endpoint);
+}
+
 int remote_members_may_join(const struct remote_members *r, struct span from,
                             const struct founder *self, uint64_t log_of, uint64_t *id,
                             struct err *e)
@@ -105,13 +122,17 @@ int remote_members_may_join(const struct remote_members *r, struct span from,
                                       m->n_peer_urls) &&
             (own == NULL || span_eq(m->peer_urls[0], self->peer_urls[0])))
             own = m;
-    if (own == NULL)
-        return err_set(e, ERR_NOT_FOUND,
-                       "%.*s has not been added to cluster %" PRIx64 " (says %.*s): on one of its "
-                       "members: copse member add %.*s %.*s",
-                       (int)self->name.len, self->name.ptr, r->cluster_id, (int)from.len, from.ptr,
-                       (int)self->name.len, self->name.ptr, (int)self->peer_urls[0].len,
-                       self->peer_urls[0].ptr);
+    if (own == NULL) {
+        struct buf command = {0};
+        remote_members_advise_add(&command, r, from, self);
+        int rv = err_set(e, ERR_NOT_FOUND,
+                         "%.*s has not been added to cluster %" PRIx64 " (says %.*s): on that "
+                         "member: %s",
+                         (int)self->name.len, self->name.ptr, r->cluster_id, (int)from.len, from.ptr,
+                         buf_cstr(&command));
+        buf_fini(&command);
+        return rv;
+    }
     *id = own->id;
     /* Let in before: the cluster may have changed since, or who answers may be behind. */
     if (own->id == log_of)

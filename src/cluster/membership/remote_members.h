@@ -27,6 +27,10 @@ void remote_members_fini(struct remote_members *r);
 int remote_members_may_found(const struct remote_members *r, struct span from,
                              const struct initial_cluster *f, const struct founder *self,
                              struct err *e) CP_MUST_CHECK;
+/* Appends the command that adds SELF through the member of R with the peer URL FROM. If R does not
+ * tell its client URL, the command has a placeholder that the client refuses. */
+void remote_members_advise_add(struct buf *out, const struct remote_members *r, struct span from,
+                               const struct founder *self);
 /* May SELF join the cluster of R? *ID: as which member. ERR_NOT_FOUND: it has not been added.
  * ERR_FOREIGN: a member of this id has been at work, and the log here is not its own (LOG_OF: whose
  * that is, 0: there is none). A member says who it is before the first entry has come. */

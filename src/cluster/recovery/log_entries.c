@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "data/codec/command.h"
+#include "storage/disk/advice.h"
 
 void log_entries_cut(struct log_entries *r, size_t keep)
 {
@@ -34,7 +35,7 @@ static int look(struct log_entries *r, const struct wal_record *rec, struct err 
         rv = err_set(err, ERR_VERSION, "of kind %u: written by a later version", rec->entry.kind);
     if (rv != 0) {
         err_add(err, rv == ERR_VERSION ? "; start a version of copse that knows it"
-                                       : "; " LOG_WHAT_TO_DO);
+                                       : "; " DISK_DAMAGE_ADVICE);
         return err_wrap(err, "entry %llu", (unsigned long long)rec->entry.index);
     }
     if (c.stamp_ns > r->last_stamp_ns)
@@ -48,7 +49,7 @@ int log_entries_add(struct log_entries *r, const struct wal_record *rec, struct 
 {
     int rv = log_after_snapshot_record(&r->end, rec, err);
     if (rv != 0) {
-        err_add(err, "; " LOG_WHAT_TO_DO);
+        err_add(err, "; " DISK_DAMAGE_ADVICE);
         return rv;
     }
     bool kept = rec->type == WAL_ENTRY && rec->entry.index > r->end.base_index;

@@ -7,10 +7,6 @@
 
 #include <stddef.h>
 
-#define LOG_WHAT_TO_DO                                                                             \
-    "move this member's data away; then remove it from the cluster and add it again, or, if no "   \
-    "other member has the data, restore a backup"
-
 /* What the log holds, gathered while it is read. */
 struct log_entries {
     struct log_after_snapshot end;

@@ -72,7 +72,8 @@ static int refused(const struct search *s, const struct discovery_reply *r, stru
     return err_set(e, ERR_USAGE, "--discovery: the service responded with HTTP status %d: %.*s%s",
                    r->status, (int)n, n > 0 ? r->body.ptr : "",
                    r->status == 401 ? "; allow guests there to use tokens: copse role grant guest "
-                                      "--path '/_etcd/registry/*' --readwrite"
+                                      "--path '/_etcd/registry/*' --readwrite --endpoints "
+                                      "http://HOST:PORT"
                                     : "");
 }
 

@@ -30,7 +30,7 @@ static int finish(struct snapshot_writer *d, struct incoming *in)
                        in->crc);
     if (load_finish_check(in->check, &in->err) != 0)
         return err_wrap(&in->err, "the sender's snapshot arrived intact, but cannot be loaded. Run "
-                                  "copse verify on the sender, and restart it");
+                                  "copse verify on the sender");
     rc = snapfile_commit(&in->writer, &in->err);
     if (rc != 0)
         return rc;

@@ -76,7 +76,7 @@ int cluster_file_read(const char *data_dir, struct buf *out, uint64_t *cluster_i
     else if (!parse(buf_as_span(&text), out, cluster_id))
         rc = err_set(e, ERR_CORRUPT,
                      "%s has no {\"PeerURLs\":[…]}: remove the file, and start with "
-                     "--initial-cluster",
+                     "--proxy and --initial-cluster",
                      buf_cstr(&path));
     buf_fini(&path);
     buf_fini(&text);

@@ -257,18 +257,17 @@ static int be_let_in(struct bootstrap *b, const struct options *o, uint64_t log_
 static void tell_of_waiting(const struct bootstrap *b, const struct systemd *systemd,
                             const struct err *why)
 {
-    const struct founder *self = &b->self;
     if (why->code == ERR_NOT_FOUND) {
         log_warn("bootstrap.waiting", LOG_S("reason", why->text),
                  LOG_S("do", "run that command; " TO_FOUND));
     } else {
-        char *remedy = mem_printf("start the members of --join, or check the network, and run "
-                                  "copse member add %.*s %.*s unless you have; " TO_FOUND,
-                                  (int)self->name.len, self->name.ptr, (int)self->peer_urls[0].len,
-                                  self->peer_urls[0].ptr);
+        struct buf remedy = {0};
+        buf_lit(&remedy, "start the members of --join, or check the network, and run ");
+        remote_members_advise_add(&remedy, &b->remote, SPAN(""), &b->self);
+        buf_lit(&remedy, " unless you have; " TO_FOUND);
         log_warn("bootstrap.waiting", LOG_S("reason", "no member of the cluster answers"),
-                 LOG_S("error", why->text), LOG_S("do", remedy));
-        mem_free(remedy);
+                 LOG_S("error", why->text), LOG_S("do", buf_cstr(&remedy)));
+        buf_fini(&remedy);
     }
     systemd_tell(systemd, "EXTEND_TIMEOUT_USEC=%d000\nSTATUS=waiting to join: %.300s",
                  2 * JOIN_REMIND_MS, why->text);
@@ -484,7 +483,7 @@ static int check_force(const struct options *o, const struct found *f, struct er
         return 0;
     err_set(e, ERR_USAGE,
             "--force-new-cluster needs the data of a member, and there is none in %s: give its "
-            "--data-dir, or leave the flag out",
+            "--data-dir, or leave the flag out to start without any data",
             o->data_dir);
     return OPTIONS_BLAME(o, force_new_cluster, e);
 }

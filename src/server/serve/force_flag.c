@@ -68,7 +68,8 @@ int force_flag_check_others(const struct bootstrap *b, const struct member_table
         if (rv == 0 && answers[i].rv == 0 && answers[i].remote.cluster_id == b->cluster_id)
             rv = err_set(e, ERR_FOREIGN,
                          "--force-new-cluster would remove all other members, but one still runs "
-                         "at %.*s, and may have newer writes: stop it first, or leave the flag out",
+                         "at %.*s, and may have newer writes: leave the flag out, or follow \"The "
+                         "majority is lost\" in repair.md, which finds the newest data",
                          (int)answers[i].from.len, answers[i].from.ptr);
         remote_members_fini(&answers[i].remote);
     }

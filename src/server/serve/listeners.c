@@ -58,7 +58,7 @@ static void warn_of_loopback_name(const struct planned *u)
     log_warn("listen.only_loopback", LOG_S("flag", u->at.flag), LOG_SPAN("url", u->url),
              LOG_S("reason",
                    "this name has only a loopback address here, which no other machine can reach"),
-             LOG_S("do", "listen on this machine's address or on 0.0.0.0, or correct /etc/hosts"));
+             LOG_S("do", "listen on this machine's address, or correct /etc/hosts"));
 }
 
 /* Completes the error of a URL. */
@@ -69,7 +69,7 @@ static int blame(const struct plan *p, const struct planned *u, struct err *e)
         [FOR_PEERS] = offsetof(struct options, listen_peer_urls),
         [FOR_METRICS] = offsetof(struct options, listen_metrics_urls)};
     if (e->code == -EADDRNOTAVAIL || e->code == ERR_NET)
-        err_add(e, "; in a container, listen on 0.0.0.0");
+        err_add(e, "; in a container, listen on 0.0.0.0, which opens the port to all its networks");
     return options_blame(p->options, settings[u->use], e);
 }
 

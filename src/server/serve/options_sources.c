@@ -5,6 +5,8 @@
 #include "base/env.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
+#include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
 #include "storage/disk/etcd_dir.h"
@@ -55,21 +57,29 @@ static bool is_another_users(const char *dir)
            (st.st_uid != 0 || (st.st_gid != 0 && st.st_gid != getegid()));
 }
 
-/* A chown would kill the program that runs on another user's directory, such as etcd. */
+/* A chown would kill the program that runs on another user's directory, such as etcd. And a
+ * directory without a member may be any directory, such as /var/lib. */
 int options_blame_data_dir(const struct options *o, struct err *e)
 {
     if (e->code == -EACCES || e->code == -EPERM) {
-        char cure[ERR_TEXT_BYTES];
-        if (is_another_users(o->data_dir))
-            snprintf(cure, sizeof(cure),
-                     "; it belongs to another user, so a program such as etcd may need it. Set "
-                     "--data-dir to a directory that user %u owns",
-                     geteuid());
-        else
-            snprintf(cure, sizeof(cure),
-                     "; if only copse uses this directory, run chown -R %u:%u %s", geteuid(),
-                     getegid(), o->data_dir);
-        err_add(e, cure);
+        char *member = datadir_join(o->data_dir, "member");
+        struct buf cure = {0};
+        if (is_another_users(o->data_dir)) {
+            buf_printf(&cure,
+                       "; it belongs to another user, so a program such as etcd may need it. Set "
+                       "--data-dir to a directory that user %u owns",
+                       geteuid());
+        } else if (access(member, F_OK) == 0) {
+            buf_printf(&cure, "; if only copse uses this directory, run chown -R %u:%u ", geteuid(),
+                       getegid());
+            shell_word(&cure, span_of(o->data_dir));
+        } else {
+            buf_printf(&cure, "; user %u must own the data directory and all that is in it",
+                       geteuid());
+        }
+        disk_advise_command(e, buf_cstr(&cure));
+        buf_fini(&cure);
+        mem_free(member);
     }
     return OPTIONS_BLAME(o, data_dir, e);
 }
@@ -160,7 +170,7 @@ static void warn_of_losers(const struct options *o, size_t row)
             log_warn("option.overridden", LOG_S("flag", options_table[row].flag),
                      LOG_S("winner", options_source_name(o, row, o->from[row], winner)),
                      LOG_S("ignored", options_source_name(o, row, source, loser)),
-                     LOG_S("do", "the two differ; remove one of them"));
+                     LOG_S("do", "the two differ; to keep the present value, remove the ignored one"));
 }
 
 static bool takes_path(const struct option_def *d)
@@ -185,7 +195,8 @@ static void warn_of_quotes(const struct options *o, size_t row)
                  LOG_S("source", options_source_name(o, row, o->from[row], room)),
                  LOG_S("reason", "the quotes are part of the path; docker --env-file does not "
                                  "remove them as a shell does"),
-                 LOG_S("do", "remove the quotes, and move what was written under that name"));
+                 LOG_S("do", "stop the server, move what was written under that name, and only "
+                             "then remove the quotes"));
 }
 
 void options_warn_of_sources(const struct options *o)

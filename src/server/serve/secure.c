@@ -100,8 +100,8 @@ static int open_side(struct tls **out, const struct options *o, const struct tls
     if (e->code == -EACCES) {
         char cure[ERR_TEXT_BYTES];
         snprintf(cure, sizeof(cure),
-                 "; add user %u to the file's group, and let that group read it. Use chown only if "
-                 "no other program reads the file",
+                 "; give the file a group that only user %u and its present readers are in, and let "
+                 "that group read it. Use chown only if no other program reads the file",
                  geteuid());
         err_add(e, cure);
     }
@@ -118,7 +118,7 @@ static void open_for_calls(struct tls **out, struct tls_conf conf)
     if ((conf.cert_file[0] != '\0' || conf.ca_file[0] != '\0') && tls_new(out, &conf, &e) != 0)
         log_warn("tls.unreadable", LOG_S("side", conf.side), LOG_S("error", e.text),
                  LOG_S("effect", "calls to https URLs may fail, and nothing warns of an expiry"),
-                 LOG_S("do", "correct that file or remove its setting, and restart"));
+                 LOG_S("do", "correct that file, and restart"));
 }
 
 static int make_side(const struct options *o, const struct url_list *urls, const char *name,

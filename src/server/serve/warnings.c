@@ -4,6 +4,7 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "data/auth/grant.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
@@ -37,7 +38,8 @@ static void warn_of_old_data(const struct warnings *w)
                  LOG_S("reason", "the data directory holds a cluster of one member from an earlier "
                                  "run, so --initial-cluster is ignored"),
                  LOG_S("do", "to join the members that it names, stop this server, move the "
-                             "subdirectory member out of that directory, and start again"));
+                             "subdirectory member out of that directory, and start again. Its keys "
+                             "and accounts stay behind in that subdirectory"));
 }
 
 /* The directories of running servers are locked, and so is this server's own. */
@@ -56,13 +58,15 @@ static int warn_if_unused_data(void *warnings, const char *name)
     if (holder != 0)
         return 0;
 
-    char *remedy = mem_printf("to serve that data, restart with --data-dir %s", name);
+    struct buf remedy = {0};
 
+    buf_lit(&remedy, "to serve that data, restart with --data-dir ");
+    shell_word(&remedy, span_of(name));
     log_warn("datadir.other_beside", LOG_S("dir", w->options->data_dir), LOG_S("other", name),
              LOG_S("reason", "the default data directory follows --name, so this server starts "
                              "empty, beside the data of an earlier run"),
-             LOG_S("do", remedy));
-    mem_free(remedy);
+             LOG_S("do", buf_cstr(&remedy)));
+    buf_fini(&remedy);
     return 0;
 }
 

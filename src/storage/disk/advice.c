@@ -56,6 +56,12 @@ void disk_advise(struct err *e)
     err_add(e, text);
 }
 
+void disk_advise_command(struct err *e, const char *advice)
+{
+    if (e != NULL && strlen(e->text) + strlen(advice) < sizeof(e->text))
+        err_add(e, advice);
+}
+
 int disk_full_or_die(const char *path, const char *what, int rv)
 {
     if (rv >= 0 || disk_is_full(rv))

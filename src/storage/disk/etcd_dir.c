@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/span.h"
 #include "storage/disk/diskio.h"
 
@@ -75,12 +76,22 @@ bool etcd_dir_is(const char *path, const char *wal)
     return is;
 }
 
+static void advise_restore(struct buf *advice, const char *path)
+{
+    buf_lit(advice, "run copse restore --as-member ");
+    shell_word(advice, span_of(path));
+    buf_lit(advice, " --data-dir NEW");
+}
+
 int etcd_dir_refuse(const char *path, struct err *e)
 {
     if (!etcd_dir_is(path, NULL))
         return 0;
-    return err_set(e, ERR_FOREIGN,
-                   "%s belongs to etcd; run copse restore --as-member %s --data-dir NEW", path, path);
+    struct buf advice = {0};
+    advise_restore(&advice, path);
+    int rv = err_set(e, ERR_FOREIGN, "%s belongs to etcd; %s", path, buf_cstr(&advice));
+    buf_fini(&advice);
+    return rv;
 }
 
 int etcd_dir_refuse_log(const char *wal, struct err *e)
@@ -103,7 +114,7 @@ void etcd_dir_warn_beside(const char *data_dir, const char *name)
     struct buf beside = {0}, advice = {0};
     buf_span(&beside, span_make(data_dir, n));
     buf_printf(&beside, "%s.etcd", name);
-    buf_printf(&advice, "run copse restore --as-member %s --data-dir NEW", buf_cstr(&beside));
+    advise_restore(&advice, buf_cstr(&beside));
     if (etcd_dir_is(buf_cstr(&beside), NULL))
         log_warn("datadir.etcd_beside", LOG_S("etcd", buf_cstr(&beside)),
                  LOG_S("effect", "its data is not taken over; this member begins empty"),

@@ -10,9 +10,8 @@
 #include <inttypes.h>
 
 #define WHAT_TO_DO                                                                                 \
-    "move this member's data away; then remove it from the cluster and add it again, or, if no "   \
-    "other member has the data, restore a backup. copse backup --salvage makes one of the data "   \
-    "before the damage"
+    DISK_DAMAGE_ADVICE ". To make one of the data before the damage: copse backup --salvage "      \
+                       "--data-dir MOVED --backup-dir NEW"
 
 #define BAD_AMONG_GOOD "a bad record, with good ones after it"
 

@@ -1,6 +1,7 @@
 #include "storage/disk/waldir.h"
 
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "storage/disk/advice.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
@@ -119,10 +120,18 @@ static int advise_move(const char *now, const char *wal, const char *target, str
                        "the write-ahead log is in %s, and --wal-dir %s has another: move the files "
                        "in --wal-dir away if no other server uses them, or leave the flag out",
                        now, target);
-    return err_set(e, ERR_USAGE,
-                   "the write-ahead log is in %s, not in --wal-dir %s: leave the flag out, or, to "
-                   "move it, mv %s/* %s && %s %s",
-                   now, target, now, target, is_link(wal) ? "rm" : "rmdir", wal);
+    struct buf advice = {0};
+    buf_lit(&advice, ", or stop the server and, to move it, mv ");
+    shell_word(&advice, span_of(now));
+    buf_lit(&advice, "/* ");
+    shell_word(&advice, span_of(target));
+    buf_printf(&advice, " && %s ", is_link(wal) ? "rm" : "rmdir");
+    shell_word(&advice, span_of(wal));
+    rv = err_set(e, ERR_USAGE, "the write-ahead log is in %s, not in --wal-dir %s: leave the flag out",
+                 now, target);
+    disk_advise_command(e, buf_cstr(&advice));
+    buf_fini(&advice);
+    return rv;
 }
 
 /* WAL is a directory, and not the one that is meant. */

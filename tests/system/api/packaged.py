@@ -213,8 +213,8 @@ def test_errors_name_the_source_and_the_cure():
                     ("ETCD_LISTEN_CLIENT_URLS", "https://0.0.0.0:2379", "chown",
                      {"ETCD_CERT_FILE": files + "/cert.pem", "ETCD_KEY_FILE": files + "/key.pem"}),
                     ("ETCD_ADVERTISE_CLIENT_URLS", "a.test:2379", "needs http:// or https://", {}),
-                    ("ETCD_DATA_DIR", s.mine, "chown -R 0:0 " + s.mine, {}),
-                    ("ETCD_DATA_DIR", closed + "/d", "chown", {}),
+                    ("ETCD_DATA_DIR", s.mine, "user 0 must own", {}),
+                    ("ETCD_DATA_DIR", closed + "/d", "user 0 must own", {}),
                     ("ETCD_DATA_DIR", read_only, "ReadWritePaths=", {})):
                 error = s.refusal(**{name: value}, **others)
                 assert "comes from " + name in error and cure in error, error

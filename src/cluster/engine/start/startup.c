@@ -104,7 +104,7 @@ static int take_up_log(const struct startup *s, struct log_entries *r, bool fres
 {
     if (fresh && r->end.base_index > 0)
         return err_set(err, ERR_CORRUPT,
-                       "%s has snapshots and %s no log; put it back, or " LOG_WHAT_TO_DO,
+                       "%s has snapshots and %s no log; put it back, or " DISK_DAMAGE_ADVICE,
                        s->conf->dir->snap, s->conf->dir->wal);
     int rv = settle_log(s, r, err);
     if (rv == 0 && s->conf->check_members != NULL)
@@ -172,7 +172,7 @@ static int start_consensus(const struct startup *s, const struct log_entries *r,
     s->state->consensus = s->env->consensus = consensus_new(&conf, s->ops, s->log);
     int rv = disk_log_replay(s->log, &boot, is_alone_already(s, r), err);
     if (rv == ERR_CORRUPT) {
-        err_add(err, "; " LOG_WHAT_TO_DO);
+        err_add(err, "; " DISK_DAMAGE_ADVICE);
         err_wrap(err, "%s", s->conf->dir->wal);
     }
     return rv;
