@@ -176,6 +176,7 @@ static int read_env(struct options *o, enum option_source source, struct err *e)
     return rv;
 }
 
+/* What follows a colon is left out, because -uNAME:PASSWORD may have been meant for the client. */
 static int unknown_flag(const struct flags *f, struct err *e)
 {
     static const char *const for_address[] = {"port", "host", "bind", "listen"};
@@ -183,12 +184,12 @@ static int unknown_flag(const struct flags *f, struct err *e)
     options_hint(hint, f->name, "--");
     const char *advice = hint[0] != '\0' ? hint : "; copse serve --help lists the flags";
     if (voice_get() == VOICE_ETCD)
-        return err_set(e, ERR_USAGE, "flag provided but not defined: -%.*s%s", (int)f->name.len,
-                       f->name.ptr, advice);
+        return err_set(e, ERR_USAGE, "flag provided but not defined: -%.*s%s",
+                       (int)strcspn(f->name.ptr, "=:"), f->name.ptr, advice);
     for (size_t i = 0; i < CP_COUNT(for_address); i++)
         if (span_eq(f->name, span_of(for_address[i])))
             advice = "; did you mean --address HOST:PORT?";
-    return err_set(e, ERR_USAGE, "unknown flag %.*s%s", (int)strcspn(f->word, "="), f->word, advice);
+    return err_set(e, ERR_USAGE, "unknown flag %.*s%s", (int)strcspn(f->word, "=:"), f->word, advice);
 }
 
 /* Both one dash and two, "--f=v" and "--f v"; a bool takes a value only with "=". */

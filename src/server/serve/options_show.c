@@ -156,3 +156,10 @@ void options_print(const struct options *o, FILE *out)
                 print_row(o, &options_table[i], out);
     }
 }
+
+bool options_resembles_flag(struct span name)
+{
+    char hint[OPTIONS_HINT_BYTES];
+    options_hint(hint, name, "--");
+    return options_find(name) != NULL || hint[0] != '\0';
+}

@@ -15,3 +15,5 @@ void options_help_etcd(FILE *out);
 /* Finds the next flag that has an effect. `*row` begins at 0. `*argument` is NULL for a switch.
  * Returns false after the last flag. */
 bool options_next_flag(size_t *row, const char **flag, const char **argument, const char **text);
+/* Whether the server has a flag of this name, without dashes, or one that it may be a slip for. */
+bool options_resembles_flag(struct span name);
