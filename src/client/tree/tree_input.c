@@ -274,6 +274,14 @@ static size_t first_from(const struct tree_input *in, struct span key)
     return low;
 }
 
+/* A directory without a TTL has a line only if it was exported empty. One with a TTL always has a
+ * line, which stays when the keys below it are renamed. */
+static bool tells_content(const struct tree_entry *e, struct span dir)
+{
+    return !span_eq(tree_entry_key(e), dir) ||
+           (e->kind == TREE_DIR && e->expires_ns == NEVER_EXPIRES);
+}
+
 /* The input may join thousands of exports, so each directory visits only its own keys. */
 static void find_signs_of_renaming(struct tree_input *in)
 {
@@ -286,7 +294,7 @@ static void find_signs_of_renaming(struct tree_input *in)
         for (size_t i = first_from(in, dir);
              i < in->count && key_path_is_within(tree_entry_key(&in->entries[i]), dir); i++) {
             is_inside[i] = true;
-            is_vacant = is_vacant && span_eq(tree_entry_key(&in->entries[i]), dir);
+            is_vacant = is_vacant && !tells_content(&in->entries[i], dir);
         }
         if (is_vacant && in->vacant_dir.len == 0)
             in->vacant_dir = dir;
