@@ -16,6 +16,7 @@
 #include "client/common/print.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 /* What an outage has seen so far. */
 struct outage {
@@ -364,6 +365,17 @@ void wait_end(struct session *s, struct waiter *w)
     buf_fini(&w->cluster_id);
 }
 
+/* Scripts give these options to every command, so only a person is told. */
+static void warn_of_timeout(const struct session *s)
+{
+    const char *option = opts_get(s->global, "timeout")->set ? "timeout" : "total-timeout";
+
+    if (opts_get(s->global, option)->set && !session_is_etcdctl(s) && isatty(STDERR_FILENO))
+        fprintf(stderr,
+                "Warning: --%s does not end a watch. To stop after a time, add --wait TIME.\n",
+                option);
+}
+
 enum exit_status watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
@@ -374,6 +386,8 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
 
     if (opts_get(o, "wait")->set && wait_ns == 0)
         return session_refuse("--wait must be above 0; leave it out to wait forever");
+    if (wait_ns == 0)
+        warn_of_timeout(s);
     if (wait_ns > 0)
         client_limit_time(&s->client, wait_ns);
     w.stream.deadline_ns = s->client.limit_ns;
