@@ -51,16 +51,29 @@ bool command_line_means_endpoints(const char *word)
     return is_one_of(word, "host port address server url");
 }
 
+/* Whether the global options mean anything to the command. If that has not been reached yet, it is
+ * looked for in WORDS. */
+static bool asks_a_server(const struct session *s, char **words, size_t count)
+{
+    const struct ctl_command *c = commands_find(NULL, s->group[0] != '\0' ? s->group : s->command);
+
+    for (size_t i = 0; c == NULL && i < count; i++)
+        c = commands_find(NULL, words[i]);
+    return c == NULL || (!c->is_offline && !c->needs_no_server);
+}
+
 /* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. WORD may be
  * NULL. */
 static void add_advice(const struct session *s, const struct opts *o, const char *word,
-                       struct buf *why)
+                       bool has_globals, struct buf *why)
 {
     if (word == NULL)
         return;
 
     const char *near = near_option(o->defs, o->count, word);
 
+    if (!has_globals && (near == NULL || opts_find(s->global, span_of(near)) != NULL))
+        return;
     if (s->command[0] != '\0' && commands_option_named_by(word) != NULL)
         buf_lit(why, ": it stands before the command");
     else if (session_is_etcdctl(s))
@@ -124,7 +137,7 @@ bool command_line_read_leading(struct session *s, char **words, size_t count, st
 
     if (opts_parse(o, commands_options, known, OPTS_LEADING, syntax_of(s), words, count, why) !=
         0) {
-        add_advice(s, o, o->unknown, why);
+        add_advice(s, o, o->unknown, asks_a_server(s, words, count), why);
         return false;
     }
     take_globals(s, o, 0);
@@ -182,13 +195,13 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
     const char *stray = rc != 0 || o->help ? NULL : stray_option(c, o);
 
     if (rc != 0) {
-        add_advice(s, o, o->unknown, why);
+        add_advice(s, o, o->unknown, asks_a_server(s, words, count), why);
     } else if (stray != NULL) {
         if (voice_get() == VOICE_PLAIN)
             opts_add_unknown(why, stray);
         else
-            buf_printf(why, "%s is no option of this command", stray);
-        add_advice(s, o, stray, why);
+            buf_printf(why, "%.*s is no option of this command", opts_shown_bytes(stray), stray);
+        add_advice(s, o, stray, asks_a_server(s, words, count), why);
     } else {
         take_globals(s, o, c->defs_count);
     }

@@ -1,9 +1,9 @@
 #include "commands/denial.h"
 
 #include "base/proto/url.h"
+#include "base/shell_word.h"
 #include "base/voice.h"
 #include "client/common/preview.h"
-#include "client/program/shell.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -12,11 +12,16 @@
 /* A server cuts a longer key to this length, and appends a star. */
 #define CUT_KEY_BYTES 128
 
-static void add_command(struct buf *out, const struct session *s, const char *purpose,
-                        const char *words)
+static struct span user_of(const struct session *s)
 {
-    buf_printf(out, " To %s, run: %s -u root user %s ", purpose, s->program, words);
-    shell_word(out, span_of(s->client.user != NULL ? s->client.user : "NAME"));
+    return span_of(s->client.user != NULL ? s->client.user : "NAME");
+}
+
+static void point_to_roles(struct buf *out, const struct session *s)
+{
+    buf_printf(out, " To see the user's roles, run: %s -u root user get ", s->program);
+    shell_word(out, user_of(s));
+    buf_char(out, '\n');
 }
 
 /* VERB is read or write. PATTERN is a key, with * at its end if the request was recursive. */
@@ -35,17 +40,19 @@ static void add_key_permission(struct buf *out, const struct session *s, const c
     /* Without the slash, no grant of the directory would help. */
     if (!may_be_cut && key.len < pattern.len && key.len > 0 && key.ptr[key.len - 1] != '/' &&
         strcmp(s->command, "rm") == 0) {
-        buf_lit(out, " A directory needs a slash at its end, as in `rm -r /DIR/`.");
+        buf_lit(out, " A directory needs a slash at its end, as in `rm -r /DIR/`.\n");
         return;
     }
     /* A grant of / would open every key, and `user grant` takes no pattern. */
     if (may_be_cut || key.len <= 1 || span_contains(key, SPAN("*"))) {
-        add_command(out, s, "see the user's roles", "get");
+        point_to_roles(out, s);
         return;
     }
-    buf_printf(&grant, "grant --%s ", verb);
+    buf_printf(&grant, "user grant --%s ", verb);
     shell_word(&grant, key);
-    add_command(out, s, "grant the permission", buf_cstr(&grant));
+    buf_printf(out, " To let the user %s that key and all keys below it, run: ",
+               strcmp(verb, "write") == 0 ? "read and write" : "read");
+    advised_command_add_for_root(out, &s->client.command_start, buf_cstr(&grant), user_of(s));
     buf_fini(&grant);
 }
 
@@ -63,10 +70,12 @@ static void add_lack(struct buf *out, const struct session *s, struct span lacks
         add_key_permission(out, s, span_eq(need, SPAN("write")) ? "write" : "read",
                            buf_as_span(&pattern));
     } else if (span_eq(need, SPAN("backup"))) {
-        buf_lit(out, "permission to fetch backups.");
-        add_command(out, s, "grant the permission", "grant --backup");
+        buf_lit(out, "permission to fetch backups. They hold all keys and password hashes. To "
+                     "grant the permission, run: ");
+        advised_command_add_for_root(out, &s->client.command_start, "user grant --backup",
+                                     user_of(s));
     } else {
-        buf_lit(out, "the role root.");
+        buf_lit(out, "the role root.\n");
     }
     buf_fini(&pattern);
 }
@@ -81,11 +90,11 @@ void denial_explain(const struct session *s)
     if (lacks.len > 0) {
         add_lack(&text, s, lacks);
     } else if (s->client.user == NULL) {
-        buf_printf(&text, "Guests may not do this. Log in with: %s -u NAME ...", s->program);
+        buf_printf(&text, "Guests may not do this. Log in with: %s -u NAME ...\n", s->program);
     } else { /* older servers do not say which */
         buf_lit(&text, "The password is wrong, or the user lacks this permission.");
-        add_command(&text, s, "see the user's roles", "get");
+        point_to_roles(&text, s);
     }
-    fprintf(stderr, "%s\n", buf_cstr(&text));
+    fputs(buf_cstr(&text), stderr);
     buf_fini(&text);
 }

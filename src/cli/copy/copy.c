@@ -6,11 +6,13 @@
 #include "base/json/jsonw.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
+#include "base/shell_word.h"
 #include "cli/copy/commands.h"
 #include "cli/copy/copy_plan.h"
 #include "client/common/backoff.h"
 #include "client/common/fence.h"
 #include "client/common/history_rules.h"
+#include "client/common/key_request.h"
 #include "client/common/preview.h"
 #include "client/common/print.h"
 #include "client/common/transaction.h"
@@ -59,6 +61,13 @@ static bool check_word(struct copy *c, const struct opts *o, size_t at)
     return jsonw_is_utf8(word) || refuse_names(c, word, "is not UTF-8", SPAN(""));
 }
 
+/* Appends the name that the source would have inside the target. */
+static void add_name_inside(struct buf *out, struct copy *c)
+{
+    buf_printf(out, "%s/%s", c->target.len > 1 ? buf_cstr(&c->target) : "",
+               c->source.len > 1 ? basename(buf_cstr(&c->source)) : "NAME");
+}
+
 /* Whoever writes /b/ or /b/. means "into /b", or has an empty variable. */
 static bool check_whole_name(struct copy *c, const char *word)
 {
@@ -67,8 +76,7 @@ static bool check_whole_name(struct copy *c, const char *word)
 
     if (last[0] != '\0' && strcmp(last, ".") != 0 && strcmp(last, "..") != 0)
         return true;
-    buf_printf(&meant, "%s/%s", c->target.len > 1 ? buf_cstr(&c->target) : "",
-               c->source.len > 1 ? basename(buf_cstr(&c->source)) : "NAME");
+    add_name_inside(&meant, c);
     refuse_names(c, span_of(word),
                  "is not a whole name; the target is the new name itself, such as ",
                  buf_as_span(&meant));
@@ -136,7 +144,7 @@ static int read_source(struct copy *c)
     /* etcd was refused before, and every release has this route. */
     fail_clear(&c->fail);
     buf_lit(&c->fail.text, "the server cannot list its locks: /v2/leases is not found");
-    buf_lit(&c->plan.advice, "If a proxy or web server is in between, let it pass /v2/leases and "
+    buf_lit(&c->fail.advice, "If a proxy or web server is in between, let it pass /v2/leases and "
                              "/v2/txn. Otherwise upgrade the server.\n");
     c->fail.cause = FAIL_TOO_OLD;
     return -ENOTSUP;
@@ -144,15 +152,45 @@ static int read_source(struct copy *c)
 
 /* ---- writing ---- */
 
+/* False also if the target cannot be read. */
+static bool is_target_a_value(struct copy *c)
+{
+    struct key_request request = {.method = "GET", .key = buf_cstr(&c->target)};
+    struct event_reply e = {0};
+    struct fail f = {0};
+
+    buf_lit(&request.query, "keys&limit=1"); /* it may be a large directory */
+
+    bool is_value =
+        key_request_send(c->session, &request, &e, NULL, &f) == 0 && !node_is_dir(e.node);
+
+    /* A failure of this request is not why the command fails, so it must not be explained. */
+    c->session->client.last_status = 0;
+    c->session->client.advice = NULL;
+    event_reply_fini(&e);
+    fail_fini(&f);
+    key_request_fini(&request);
+    return is_value;
+}
+
+/* Advises no --replace: the target may be a directory that the user means to copy into, or what an
+ * earlier run has moved. */
 static int refuse_existing_target(struct copy *c)
 {
+    struct buf *advice = &c->fail.advice, inside = {0};
+
     fail_clear(&c->fail);
     buf_printf(&c->fail.text, "%d: Key already exists (", V2_NODE_EXIST);
     preview_text(&c->fail.text, c->order.target);
     buf_char(&c->fail.text, ')');
-    if (!key_path_is_below(c->order.source, c->order.target))
-        buf_lit(&c->plan.advice, "The target is the whole new name. Choose another one, or add "
-                                 "--replace to delete all that has this name now.\n");
+    buf_lit(advice, "The target is the whole new name, so choose one that is free");
+    add_name_inside(&inside, c);
+    if (!key_path_is_within(c->order.source, buf_as_span(&inside)) && !is_target_a_value(c)) {
+        buf_lit(advice, ", such as ");
+        shell_word(advice, buf_as_span(&inside));
+    }
+    buf_char(advice, '\n');
+    buf_fini(&inside);
     return ERR_NET;
 }
 
@@ -281,11 +319,9 @@ static enum exit_status carry_out(struct copy *c)
             print_result(c);
         return EXIT_FINE;
     }
-    status =
-        transaction_fail(&c->fail, rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&c->fail),
-                         c->may_be_written ? "It is safe to run the command again" : NULL);
-    fputs(buf_cstr(&c->plan.advice), stderr);
-    return status;
+    return transaction_fail(
+        &c->fail, rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&c->fail),
+        c->may_be_written ? "Look at the target before you run the command again" : NULL);
 }
 
 static enum exit_status run(struct session *s, const struct opts *o, bool moves)
@@ -298,7 +334,8 @@ static enum exit_status run(struct session *s, const struct opts *o, bool moves)
     struct copy c = {.session = s,
                      .order = {.moves = moves,
                                .takes_directory = moves || opts_flag(o, "recursive"),
-                               .replaces = opts_flag(o, "replace")},
+                               .replaces = opts_flag(o, "replace"),
+                               .command_start = &s->client.command_start},
                      .state.history_rules = json_array()};
     enum exit_status status =
         read_names(&c, o) ? carry_out(&c) : transaction_fail(&c.fail, EXIT_ARGUMENTS, NULL);

@@ -3,7 +3,6 @@
 #include "client/common/message.h"
 #include "client/common/preview.h"
 #include "client/common/transaction.h"
-#include "client/program/shell.h"
 #include "client/tree/key_path.h"
 
 #define MESSAGE_NAME_BYTES (MESSAGE_BYTES_MAX / 2 - 8) /* so that two names fit */
@@ -33,17 +32,17 @@ static bool check_leases(const struct leased_keys *all, struct span top, struct 
 }
 
 /* Counts the keys to write. Other directories appear with their content. */
-static bool check_nodes(struct copy_plan *plan, const struct fetched_tree *source, struct buf *why)
+static bool check_nodes(struct copy_plan *plan, const struct copy_order *order,
+                        const struct fetched_tree *source, struct fail *f)
 {
     for (const struct listing_node *n = source->nodes; n < source->nodes + source->count; n++) {
         if (n->damaged_key)
-            return refuse(why, n->key,
+            return refuse(&f->text, n->key,
                           "has a name that is not UTF-8, and would arrive under another name");
         if (n->dir && !n->empty && n->has_expiration) {
-            buf_lit(&plan->advice, "To remove the TTL, run: copse updatedir ");
-            shell_word(&plan->advice, n->key);
-            buf_char(&plan->advice, '\n');
-            return refuse(why, n->key,
+            buf_lit(&f->advice, "To remove the TTL, run: ");
+            advised_command_add(&f->advice, order->command_start, "updatedir", n->key);
+            return refuse(&f->text, n->key,
                           "is a directory with both a TTL and keys, which one transaction cannot "
                           "write");
         }
@@ -52,22 +51,17 @@ static bool check_nodes(struct copy_plan *plan, const struct fetched_tree *sourc
     return true;
 }
 
-static bool refuse_size(struct copy_plan *plan, const struct copy_order *order, bool is_dir)
+static bool refuse_size(struct fail *f, bool is_dir)
 {
-    struct buf *out = &plan->advice;
-
-    buf_printf(out, "%s all that write to it, and copy it with:\n    copse export --hidden ",
-               is_dir ? "Take its subdirectories one by one. Or stop" : "Stop");
-    shell_word(out, order->source);
-    buf_lit(out, " | jq -c --arg from ");
-    shell_word(out, order->source);
-    buf_lit(out, " --arg to ");
-    shell_word(out, order->target);
-    buf_printf(out, " '(.key, .exported | strings) |= $to + ltrimstr($from)' | copse import%s\n",
-               order->replaces && is_dir ? " --delete" : "");
-    if (order->moves)
-        buf_lit(out, "When that has succeeded, remove the source.\n");
+    buf_printf(&f->advice, "%s \"Large copies\" in copse-keys(1).\n",
+               is_dir ? "Take its subdirectories one by one, or see" : "See");
     return false;
+}
+
+/* One value simply overwrites another, so that no watcher is told that the key has gone. */
+static bool deletes_target(const struct copy_state *state)
+{
+    return state->target.count > 0 && (state->target.nodes[0].dir || state->source.nodes[0].dir);
 }
 
 static json_t *make_operations(const struct copy_order *order, const struct copy_state *state)
@@ -76,7 +70,7 @@ static json_t *make_operations(const struct copy_order *order, const struct copy
     json_t *operations = json_array();
     struct buf key = {0};
 
-    if (state->target.count > 0)
+    if (deletes_target(state))
         transaction_add_delete(operations, order->target, state->target.nodes[0].dir);
     for (const struct listing_node *n = source->nodes; n < source->nodes + source->count; n++) {
         if (n->dir && !n->empty)
@@ -145,20 +139,20 @@ bool copy_plan_make(struct copy_plan *plan, const struct copy_order *order,
 {
     bool is_dir = state->source.nodes[0].dir;
     size_t keys_max =
-        TRANSACTION_OPERATIONS_MAX - (order->moves ? 1U : 0U) - (state->target.count > 0 ? 1U : 0U);
+        TRANSACTION_OPERATIONS_MAX - (order->moves ? 1U : 0U) - (deletes_target(state) ? 1U : 0U);
 
     *plan = (struct copy_plan){0};
     if (is_dir && !order->takes_directory)
         return refuse(&f->text, order->source, "is a directory; add -r to copy it");
     if (!check_leases(&state->leased, order->source, &f->text) ||
         (order->replaces && !check_leases(&state->leased, order->target, &f->text)) ||
-        !check_nodes(plan, &state->source, &f->text))
+        !check_nodes(plan, order, &state->source, f))
         return false;
     if (plan->written > keys_max) {
         preview_text(&f->text, order->source);
         buf_printf(&f->text, " is too large: it has %zu keys, and one transaction has room for %zu",
                    plan->written, keys_max);
-        return refuse_size(plan, order, is_dir);
+        return refuse_size(f, is_dir);
     }
     plan->transaction = make_transaction(order, state);
     if (transaction_add_fence(plan->transaction, f) != 0)
@@ -172,11 +166,10 @@ bool copy_plan_make(struct copy_plan *plan, const struct copy_order *order,
     bool fits = transaction_fits(plan->transaction, buf_cstr(&what), &f->text);
 
     buf_fini(&what);
-    return fits || refuse_size(plan, order, is_dir);
+    return fits || refuse_size(f, is_dir);
 }
 
 void copy_plan_fini(struct copy_plan *plan)
 {
     json_decref(plan->transaction);
-    buf_fini(&plan->advice);
 }

@@ -9,6 +9,7 @@
 struct copy_order {
     struct span source, target; /* clean and UTF-8; the target is not within the source */
     bool moves, takes_directory, replaces;
+    const struct command_start *command_start;
 };
 
 /* What the servers have. */
@@ -22,7 +23,6 @@ struct copy_state {
 struct copy_plan {
     json_t *transaction; /* the body for /v2/txn */
     size_t written;      /* values, and empty directories */
-    struct buf advice;   /* lines that follow the reason of a refusal, or empty */
 };
 
 /* Returns false, with the reason in `f`, if the order is refused. Finish the plan in any case. */

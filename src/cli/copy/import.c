@@ -174,10 +174,8 @@ static enum exit_status send(struct session *s, struct import_plan *p, uint64_t 
     if (rc == 0 && !session_is_etcdctl(s))
         warn_of_queue(in, index + n.written + n.refreshed + n.deleted);
     if (rc == 0 && n.refused_ttls > 0) {
-        buf_lit(&f.text,
-                "the server refuses to change the TTL of the directories named above, as "
-                "etcd 3.5 does; all else was imported. A directory gets its TTL if you "
-                "delete it and import again, but it then loses the keys that the input lacks");
+        buf_lit(&f.text, "the server refuses to change the TTL of the directories named above, as "
+                         "etcd 3.5 does; all else was imported");
         rc = -ENOTSUP;
     }
 

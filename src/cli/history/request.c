@@ -31,7 +31,7 @@ static void add_conflicts(const struct http_reply *reply, struct fail *f)
         buf_span(&f->text, node_text(root, "cause"));
         buf_lit(&f->text, "; nothing was written");
         change_list_add_conflicts(&f->text, conflicts);
-        buf_lit(&f->text, "\nWrite the correct values, or undo the later changes too with --to.");
+        buf_lit(&f->text, "\nLook at those changes, and write the correct values.");
     }
     json_decref(root);
 }

@@ -128,7 +128,9 @@ static void explain_failed_step(struct rollback *r)
     if (is_conflict(f))
         buf_lit(&f->text, "\nAnother client has changed the key meanwhile.");
     if (is_conflict(f) || r->may_be_written)
-        buf_printf(&f->text, "\nTo continue, run the command again with --to %" PRIu64 ".",
+        buf_printf(&f->text,
+                   "\nTo continue, run the command again with --to %" PRIu64
+                   ". That also undoes all that others have written since.",
                    node_number(r->planned, "to"));
 }
 
@@ -251,6 +253,8 @@ static enum exit_status fail(struct rollback *r)
     } else if (r->message.len > 0) {
         (void)message_explain_refusal(c, &r->fail);
     }
+    if (r->fail.code == V2_TOO_MANY_KEYS) /* the server says how to raise the history's limit */
+        advised_command_explain_start(&r->fail.advice, &c->command_start);
     return session_fail(&r->fail, r->may_be_written ? EXIT_SERVER : session_status_of(&r->fail));
 }
 
@@ -266,9 +270,10 @@ static enum exit_status roll_back(struct rollback *r, const struct opts *o)
         response = json_incref(r->planned);
     else if (node_number(r->planned, "remaining") > 0 && !r->in_steps)
         buf_printf(
-            &r->fail.text,
-            "too many changes for one transaction; nothing was written. %s makes them in several",
-            r->change > 0 ? "--to with --in-steps" : "--in-steps");
+            &r->fail.text, "too many changes for one transaction; nothing was written. %s",
+            r->change > 0
+                ? "--to with --in-steps makes them in several, but undoes all later changes too"
+                : "--in-steps makes them in several");
     else if (r->planned != NULL)
         response = apply(r);
     if (response == NULL)
@@ -279,16 +284,15 @@ static enum exit_status roll_back(struct rollback *r, const struct opts *o)
 }
 
 /* A number can be a key, so this comes only after a failure. */
-static void explain_index(const struct session *s, const struct opts *o)
+static void explain_index(const struct opts *o)
 {
     uint64_t index;
 
     for (size_t i = 0; i < o->args_count; i++)
         if (num_u64(span_of(o->args[i]), &index))
             fprintf(stderr,
-                    "If %s is an index, undo that change with `%s rollback --change %s KEY`, or go "
-                    "back to it with --to.\n",
-                    o->args[i], s->program, o->args[i]);
+                    "If %s is an index, name the key, and add --change %s to undo that change.\n",
+                    o->args[i], o->args[i]);
 }
 
 enum exit_status rollback_run(struct session *s, const struct opts *o)
@@ -307,7 +311,7 @@ enum exit_status rollback_run(struct session *s, const struct opts *o)
     if (status == EXIT_FINE)
         status = roll_back(&r, o);
     if (status != EXIT_FINE && r.planned == NULL)
-        explain_index(s, o);
+        explain_index(o);
     json_decref(r.planned);
     buf_fini(&r.to);
     fail_fini(&r.fail);

@@ -149,8 +149,7 @@ static enum exit_status send_change(struct session *s, const struct opts *o,
                                                    : advice_fail(s, &f);
     if (does(c, "delete") && fail_is_missing(&f) && strchr(key, '*') != NULL &&
         !session_is_etcdctl(s))
-        fprintf(stderr, "Warning: nothing was removed, because * is no pattern in a key. "
-                        "`copse rm -r` removes a directory with all its keys.\n");
+        fprintf(stderr, "Warning: nothing was removed, because * is no pattern in a key.\n");
     fail_fini(&f);
     return status;
 }

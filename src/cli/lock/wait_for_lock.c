@@ -75,8 +75,8 @@ static void explain_obstacle(struct waiting *w)
     if (key_request_send(w->session, &request, &e, NULL, &f) == 0) {
         w->explained = node_is_dir(e.node) || node_text(e.node, "expiration").len == 0;
         if (w->explained)
-            fprintf(stderr, "Warning: %s is %s, not a lock. Remove it, or choose another key.\n",
-                    w->key, node_is_dir(e.node) ? "a directory" : "an ordinary key without a TTL");
+            fprintf(stderr, "Warning: %s is %s, not a lock. Waiting until it has gone.\n", w->key,
+                    node_is_dir(e.node) ? "a directory" : "an ordinary key without a TTL");
         event_reply_fini(&e);
     }
     key_request_fini(&request);

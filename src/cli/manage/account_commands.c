@@ -39,6 +39,7 @@ int account_ask_with(struct session *s, const char *method, const char *kind, co
         .body = body != NULL ? body->ptr : NULL,
         .body_bytes = body != NULL ? body->len : 0,
         .content_type = "application/json",
+        .has_password = body != NULL && span_contains(buf_as_span(body), SPAN("\"password\":")),
     };
     int rc = client_do(&s->client, &r, &reply, f);
 

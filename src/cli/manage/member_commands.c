@@ -5,12 +5,12 @@
 #include "base/num.h"
 #include "base/proto/member_address.h"
 #include "base/proto/peer_url.h"
+#include "base/shell_word.h"
 #include "base/text_quote.h"
 #include "base/voice.h"
 #include "cli/manage/commands.h"
 #include "client/common/members.h"
 #include "client/common/reply.h"
-#include "client/program/shell.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -75,6 +75,11 @@ static int check_url(struct span url, struct buf *why)
 
     if (peer_url_check_typed(url, why))
         return 0;
+    if (span_contains(url, SPAN("@"))) {
+        buf_clear(why);
+        buf_lit(why, "Give the member's peer URL as http://HOST:2380, without a user or password");
+        return ERR_USAGE;
+    }
     buf_printf(&example, "http://%.*s", (int)url.len, url.ptr);
     if (voice_get() == VOICE_PLAIN)
         buf_printf(why, ". Give the member's peer URL, such as %s",
@@ -150,7 +155,7 @@ static const char *best_peer_url(const json_t *member)
 
 /* A server with default settings has a loopback peer URL, and a new member has one too if it gets
  * only the printed variables. */
-static void warn_of_loopback(const json_t *members)
+static void warn_of_loopback(const struct session *s, const json_t *members)
 {
     const char *local = NULL, *remote = NULL;
     json_t *m;
@@ -165,13 +170,19 @@ static void warn_of_loopback(const json_t *members)
         else
             remote = url;
     }
-    if (local != NULL && remote != NULL)
-        fprintf(stderr,
-                "Warning: a member at %s cannot reach the loopback address %s from another host. "
-                "Give each member its own address in --listen-peer-urls, "
-                "--initial-advertise-peer-urls, --listen-client-urls and --advertise-client-urls. "
-                "Then run `copse member update ID URL`, and correct ETCD_INITIAL_CLUSTER.\n",
-                remote, local);
+    if (local == NULL || remote == NULL)
+        return;
+
+    struct buf command = {0};
+
+    advised_command_add(&command, &s->client.command_start, "member update ID", SPAN("URL"));
+    fprintf(stderr,
+            "Warning: a member at %s cannot reach the loopback address %s from another host. "
+            "Give each member its own address in --listen-peer-urls, "
+            "--initial-advertise-peer-urls, --listen-client-urls and --advertise-client-urls. "
+            "Then correct ETCD_INITIAL_CLUSTER, and run: %s",
+            remote, local, buf_cstr(&command));
+    buf_fini(&command);
 }
 
 static uint64_t port_of(struct peer_url url)
@@ -244,7 +255,8 @@ static void show_short_form(const json_t *members, const char *id, const char *n
 
 /* Warns and returns true if the peer URL of the new member, which has this ID, has the client port
  * of a present member. */
-static bool warn_of_client_port(const json_t *members, const char *id, const char *peer_url)
+static bool warn_of_client_port(const struct session *s, const json_t *members, const char *id,
+                                const char *peer_url)
 {
     uint64_t port = port_of(peer_url_split(peer_url_trim(span_of(peer_url))));
     json_t *m, *url;
@@ -256,11 +268,17 @@ static bool warn_of_client_port(const json_t *members, const char *id, const cha
         {
             if (port_of(peer_url_split(span_of(json_text(url)))) != port)
                 continue;
+
+            struct buf command = {0};
+
+            advised_command_add(&command, &s->client.command_start, "member remove", span_of(id));
             fprintf(stderr,
                     "\nWarning: %u is the client port of %s, but a member is added with its peer "
                     "port, which is %d by default. If that was a mistake, undo the addition, and "
-                    "add the member again:\n  copse member remove %s\n",
-                    (unsigned)port, member_text(m, "name"), MEMBER_CLIENT_PORT + 1, id);
+                    "add the member again:\n  %s",
+                    (unsigned)port, member_text(m, "name"), MEMBER_CLIENT_PORT + 1,
+                    buf_cstr(&command));
+            buf_fini(&command);
             return true;
         }
     }
@@ -268,16 +286,17 @@ static bool warn_of_client_port(const json_t *members, const char *id, const cha
 }
 
 /* Adds what the printed variables leave out. ID is that of the new member. */
-static void advise_on_addition(const json_t *members, const char *id, const struct opts *o)
+static void advise_on_addition(const struct session *s, const json_t *members, const char *id,
+                               const struct opts *o)
 {
     const json_t *first = json_array_get(members, 0);
 
     if (strcmp(member_text(first, "id"), id) == 0)
         first = json_array_get(members, 1);
     fflush(stdout);
-    if (!warn_of_client_port(members, id, o->args[1]))
+    if (!warn_of_client_port(s, members, id, o->args[1]))
         show_short_form(members, id, o->args[0], o->args[1]);
-    warn_of_loopback(members);
+    warn_of_loopback(s, members);
     if (json_array_size(members) == 2)
         fprintf(stderr,
                 "Note: %s is no longer alone. Make sure that its settings have --join, "
@@ -312,7 +331,7 @@ enum exit_status member_add_run(struct session *s, const struct opts *o)
     else
         status = session_fail_bare(&f);
     if (rc == 0 && !session_is_etcdctl(s))
-        advise_on_addition(all, id, o);
+        advise_on_addition(s, all, id, o);
     json_decref(added);
     json_decref(all);
     buf_fini(&urls);

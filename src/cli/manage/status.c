@@ -80,7 +80,7 @@ static void add_findings(struct buf *out, const json_t *findings, const char *pr
     }
 }
 
-static void show(const json_t *status)
+static void show(const struct session *s, const json_t *status)
 {
     const json_t *members = json_object_get(status, "members");
     size_t widths[COLUMNS] = {0};
@@ -96,20 +96,19 @@ static void show(const json_t *status)
         buf_u64(&out, node_number(status, "featureLevel"));
         buf_char(&out, '\n');
     }
+
+    size_t findings_at = out.len;
+
     add_findings(&out, json_object_get(status, "problems"), "");
     add_findings(&out, json_object_get(status, "warnings"), "Warning: ");
     print_out(&out);
+    if (out.len > findings_at) {
+        buf_clear(&out);
+        advised_command_explain_start(&out, &s->client.command_start);
+        fflush(stdout);
+        fputs(buf_cstr(&out), stderr);
+    }
     buf_fini(&out);
-}
-
-static void show_warning(struct span text)
-{
-    struct buf line = {0};
-
-    preview_text(&line, text);
-    if (line.len > 0)
-        fprintf(stderr, "Warning: %s\n", buf_cstr(&line));
-    buf_fini(&line);
 }
 
 /* Tells whether the cluster keeps its majority if this member stops. Other problems do not count,
@@ -161,9 +160,9 @@ enum exit_status status_run(struct session *s, const struct opts *o)
     else if (session_wants_json(s))
         print_json(status);
     else
-        show(status);
+        show(s, status);
     if (!session_is_etcdctl(s))
-        show_warning(node_text(status, "warning"));
+        advised_command_print_warning(&s->client.command_start, node_text(status, "warning"));
     if (status != NULL && opts_get(o, "without")->set)
         result = judge_without(json_object_get(status, "members"), opts_text(o, "without"));
     json_decref(status);

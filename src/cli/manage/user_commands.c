@@ -1,11 +1,11 @@
 /* user add, passwd, grant and revoke. */
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/voice.h"
 #include "cli/manage/account_commands.h"
 #include "cli/manage/own_role.h"
 #include "client/common/password.h"
-#include "client/program/shell.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -64,7 +64,9 @@ static int find_account(struct session *s, const char *kind, const char *name, j
         if (span_eq(node_text(user, "user"), span_of(name)))
             found = user;
     }
-    if (found == NULL)
+    if (found == NULL && strchr(name, ':') != NULL)
+        buf_lit(&f->text, "auth: That user does not exist. Give the name without a password.");
+    else if (found == NULL)
         buf_printf(&f->text, "auth: User %s does not exist.", name);
     else if (out != NULL)
         *out = json_incref(found);
@@ -108,8 +110,41 @@ enum exit_status user_password_run(struct session *s, const struct opts *o)
     return status;
 }
 
+static void add_each(struct buf *words, const struct opts *o, const char *option)
+{
+    const struct opt_value *directories = opts_get(o, option);
+
+    for (size_t i = 0; i < directories->items_count; i++) {
+        buf_printf(words, " --%s ", option);
+        shell_word(words, span_of(directories->items[i]));
+    }
+}
+
+/* Shows how a user that exists gets what the options of `user add` ask for. */
+static void advise_on_existing_user(const struct session *s, const struct opts *o, const char *name,
+                                    struct buf *out)
+{
+    const struct command_start *start = &s->client.command_start;
+
+    if (own_role_is_wanted(o)) {
+        struct buf words = {0};
+
+        buf_printf(&words, "user grant%s", opts_flag(o, "backup") ? " --backup" : "");
+        add_each(&words, o, "read");
+        add_each(&words, o, "write");
+        buf_lit(out, "To give that user these permissions too, run: ");
+        advised_command_add(out, start, buf_cstr(&words), span_of(name));
+        buf_fini(&words);
+    }
+    buf_lit(out, "To replace its password, which locks out all who use the old one, run: ");
+    advised_command_add(out, start,
+                        opts_flag(o, "generate") ? "user passwd --generate" : "user passwd",
+                        span_of(name));
+}
+
 /* Returns an error if that user or role exists: it would get rights or a password by surprise. */
-static int check_new(struct session *s, const char *kind, const char *name, struct fail *f)
+static int check_new(struct session *s, const struct opts *o, const char *kind, const char *name,
+                     struct fail *f)
 {
     int rc = find_account(s, kind, name, NULL, f);
 
@@ -119,21 +154,16 @@ static int check_new(struct session *s, const char *kind, const char *name, stru
     }
     if (rc != 0)
         return rc;
-
-    struct buf word = {0};
-
-    shell_word(&word, span_of(name));
-    if (strcmp(kind, "users") == 0)
-        buf_printf(&f->text,
-                   "User %s already exists. To give it more permissions, run: %s user grant --read "
-                   "DIR --write DIR %s\nTo give it a new password, run: %s user passwd %s",
-                   name, s->program, buf_cstr(&word), s->program, buf_cstr(&word));
-    else
-        buf_printf(&f->text,
-                   "Role %s already exists, and the user would get its permissions. If nobody "
-                   "needs that role, first run: %s role remove %s",
-                   name, s->program, buf_cstr(&word));
-    buf_fini(&word);
+    if (strcmp(kind, "users") == 0) {
+        buf_printf(&f->text, "User %s already exists.", name);
+        advise_on_existing_user(s, o, name, &f->advice);
+    } else {
+        buf_printf(&f->text, "Role %s already exists, and the user would get its permissions. %s",
+                   name,
+                   strcmp(s->command, "add") == 0
+                       ? "Choose another name for the user."
+                       : "Add a role with another name, and grant it with --roles.");
+    }
     return ERR_USAGE;
 }
 
@@ -176,9 +206,9 @@ enum exit_status user_add_run(struct session *s, const struct opts *o)
     int rc = own_role_body(&role, name, o, NULL, &f.text);
 
     if (rc == 0 && (generates || role.len > 0))
-        rc = check_new(s, "users", name, &f);
+        rc = check_new(s, o, "users", name, &f);
     if (rc == 0 && role.len > 0)
-        rc = check_new(s, "roles", name, &f);
+        rc = check_new(s, o, "roles", name, &f);
     if (rc == 0 && given == NULL)
         given = password = generates ? password_generate() : ask_new_password(s, &f);
     if (rc == 0)
@@ -230,7 +260,7 @@ static int grant_rights(struct session *s, const char *name, const struct opts *
     if (rc == 0)
         rc = own_role_body(&body, name, o, held, &f->text);
     if (rc == 0 && held == NULL)
-        rc = check_new(s, "roles", name, f);
+        rc = check_new(s, o, "roles", name, f);
     if (rc == 0 && body.len > 0)
         rc = account_ask(s, "PUT", "roles", name, &body, CHANGED, NULL, f);
     /* 409: the role had been removed, but the user still holds its name. */

@@ -22,7 +22,7 @@ static void tell_obstacle(struct registration *r, enum registration_obstacle obs
 {
     static const char *const texts[] = {
         [OBSTACLE_OTHER_LEASE] = "is held with another value. Waiting until it has gone",
-        [OBSTACLE_OTHER_KEY] = "exists and is not a lease. Remove it, or choose another key",
+        [OBSTACLE_OTHER_KEY] = "exists and is not a lease. Waiting until it has gone",
         [OBSTACLE_UNREADABLE_KEY] = "exists, and this user may not read it. Waiting until it has "
                                     "gone",
     };

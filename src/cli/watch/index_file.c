@@ -40,10 +40,7 @@ bool index_file_read(const char *path, uint64_t *index, struct buf *cluster_id)
     else if (rc != 0 && rc != -EFBIG)
         fprintf(stderr, "%s: %s\n", path, strerror(-rc));
     else if (!good)
-        fprintf(stderr,
-                "%s is not an index file of exec-watch: name another file, or remove it to begin "
-                "with the present state\n",
-                path);
+        fprintf(stderr, "%s is not an index file of exec-watch: name another file\n", path);
     buf_fini(&text);
     return good;
 }

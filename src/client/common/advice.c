@@ -16,7 +16,7 @@ static const struct {
      "This is a directory, which has no value. Name a key in it."},
     {V2_NOT_FILE, "setdir", "The directory exists. `copse updatedir` changes or removes its TTL."},
     {V2_NOT_DIR, "set mk incr mkdir setdir",
-     "A key with a value cannot hold other keys. Choose another path, or `copse rm` that key."},
+     "A key with a value cannot hold other keys. Choose another path."},
     {V2_NODE_EXIST, "mk", "`copse set` replaces the value of a key that exists."},
     {V2_ROOT_READ_ONLY, "set mk update incr rm mkdir setdir updatedir rmdir",
      "Name a key below /. An empty key also means /."},

@@ -73,6 +73,8 @@ void client_fini(struct client *c)
 {
     endpoints_fini(&c->given);
     buf_fini(&c->lacks);
+    buf_fini(&c->command_start.cluster);
+    buf_fini(&c->command_start.account);
     endpoints_fini(&c->endpoints);
     http_free(c->http);
     mem_free(c->user);
@@ -115,8 +117,11 @@ static void describe(const struct client *c, const struct endpoint *to, const ch
     call->password = c->password;
     if (!c->debug)
         return;
-    buf_printf(&line, "cURL Command: curl -X %s %s", r->method, url);
-    if (r->body != NULL) {
+    buf_printf(&line, "cURL Command: curl -X %s %s", r->method,
+               endpoints_may_hold_password(span_of(to->path)) ? to->text : url);
+    if (r->has_password && voice_get() == VOICE_PLAIN) { /* quirk: etcdctl prints it (debug) */
+        buf_lit(&line, " -d BODY-WITH-PASSWORD");
+    } else if (r->body != NULL) {
         buf_lit(&line, " -d ");
         text_quote(&line, span_make(r->body, r->body_bytes));
     }
@@ -224,13 +229,14 @@ static bool is_begun(const struct client_request *r, const struct http_reply *re
 }
 
 /* A header such as `299 copse "words"`. */
-static void show_warning(const struct buf *header)
+static void show_warning(const struct client *c, const struct buf *header)
 {
     const char *from = header->len > 0 ? memchr(header->ptr, '"', header->len) : NULL;
     const char *to = from != NULL ? memrchr(header->ptr, '"', header->len) : NULL;
 
     if (to > from)
-        fprintf(stderr, "Warning: %.*s\n", (int)(to - from - 1), from + 1);
+        advised_command_print_warning(&c->command_start,
+                                      span_make(from + 1, (size_t)(to - from - 1)));
 }
 
 static void add_failure(const struct client *c, const struct endpoint *to, struct fail *one,
@@ -291,7 +297,7 @@ static int take_response(struct client *c, const struct http_reply *reply, struc
         c->future.wanted = 0;
     buf_clear(&c->lacks);
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
-    show_warning(&reply->warning);
+    show_warning(c, &reply->warning);
     client_name_refused_user(c, reply, f);
     return refusal_of_request(reply, f);
 }

@@ -4,6 +4,7 @@
 
 #include "base/proto/followed_cluster.h"
 #include "base/span.h"
+#include "client/common/advised_command.h"
 #include "client/common/endpoints.h"
 #include "client/httpc/http_many.h"
 
@@ -32,6 +33,7 @@ struct client {
     const char *password_file; /* where the password is from; or NULL */
     struct buf lacks;          /* the right that the last request lacked, if the server has said */
     const char *advice;        /* about the failure of the last request; or NULL */
+    struct command_start command_start;
     struct client_future {
         uint64_t wanted, latest;
     } future; /* an index that the command waits for, and the cluster's; see when_check_index */
@@ -56,6 +58,7 @@ struct client_request {
     bool prompt;     /* its head must come in time, even if it waits */
     bool renews;     /* a lease, which must not wait for client_find_live */
     bool is_dry_run; /* it changes nothing, so it is repeated like a GET */
+    bool has_password; /* in its body, which --debug then leaves out */
     const char *header;
 };
 
@@ -129,8 +132,13 @@ void client_show_endpoints(const struct client *c);
  * the endpoint that has sent the last response and is not asked again, or `list->count`. */
 size_t client_choose(const struct client *c, const struct endpoints *list, size_t known);
 
-/* Asks for the members, takes their client URLs for endpoints, and pins one that works. If none
- * does, the endpoints stay as they are. */
+/* Asks for the members, takes their client URLs for endpoints, and pins one that works:
+ * 1. The endpoint that has answered, if a member advertises it, and is ready or the only one.
+ * 2. Otherwise an advertised URL that answers a read without a password within a second, if
+ *    possible a ready one. So a proxy is bypassed if the members can be reached.
+ * 3. If none answers, as through a tunnel, the endpoints stay as they are.
+ * A client that `spreads` chooses by chance among those that answer. With --no-sync,
+ * client_find_live chooses instead, but the renewal of a lease never waits for that. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
 /* For a process that keeps running while members come and go: calls client_sync, at most twice
  * a minute. Takes `timeout_ns` at most. After a failure the known endpoints remain. */

@@ -60,14 +60,12 @@ static void warn_of_http(const struct client *c, const struct endpoint *chosen)
 /* An address that no member advertises is left if possible, although it has answered: it may be a
  * proxy that is read-only, limits bodies, or hides the client's certificate. A member that does not
  * tell its condition may be cut off, so it gets only its share of the commands. */
-static int move_to_members(struct client *c, const struct endpoints *advertised, size_t n_members,
-                           struct fail *f)
+static void move_to_members(struct client *c, const struct endpoints *advertised, size_t n_members)
 {
     struct endpoints all = {0};
-    int rc = endpoints_add_missing(&all, advertised, &f->text);
 
-    if (rc == 0)
-        rc = endpoints_add_missing(&all, &c->given, &f->text);
+    endpoints_add_missing(&all, advertised);
+    endpoints_add_missing(&all, &c->given);
 
     bool is_news = !endpoints_equal(&c->endpoints, &all);
     size_t at = endpoints_find(advertised, &c->endpoints.items[c->pinned]);
@@ -75,7 +73,7 @@ static int move_to_members(struct client *c, const struct endpoints *advertised,
 
     if (at == advertised->count || c->condition == HTTP_SICK || (draws && is_news))
         at = client_choose(c, advertised, at);
-    if (rc == 0 && at < advertised->count) {
+    if (at < advertised->count) {
         if (is_news) {
             struct endpoints old = c->endpoints;
 
@@ -86,7 +84,6 @@ static int move_to_members(struct client *c, const struct endpoints *advertised,
         warn_of_http(c, &advertised->items[at]);
     }
     endpoints_fini(&all);
-    return rc;
 }
 
 int client_sync(struct client *c, struct fail *f)
@@ -111,7 +108,7 @@ int client_sync(struct client *c, struct fail *f)
     }
     endpoints_shuffle(&found);
     if (rc == 0)
-        rc = move_to_members(c, &found, n_members, f);
+        move_to_members(c, &found, n_members);
     endpoints_fini(&found);
     return rc;
 }

@@ -17,6 +17,11 @@ bool endpoints_is_https(const char *url)
     return strncasecmp(url, "https:", 6) == 0;
 }
 
+bool endpoints_may_hold_password(struct span urls)
+{
+    return span_contains(urls, SPAN("@")) || span_contains(urls, SPAN("?"));
+}
+
 void endpoints_fini(struct endpoints *e)
 {
     for (size_t i = 0; i < e->count; i++) {
@@ -115,6 +120,28 @@ static int divide(struct endpoint *one, struct span entry, struct span text, siz
     return rc;
 }
 
+/* Most passwords make the port invalid. But kim:sesame@host passes for a URL of the scheme kim, and
+ * in http://kim:1/2@host the password passes for a port and a path. */
+static char *copy_without_password(struct span url, size_t scheme)
+{
+    size_t from = span_starts(span_from(url, scheme), SPAN("://")) ? scheme + 1 : 0;
+    size_t colon = from + find(span_from(url, from), ':');
+    const char *at = memrchr(url.ptr + colon, '@', url.len - colon);
+    struct buf text = {0};
+
+    if (at == NULL)
+        return copy(url);
+    buf_printf(&text, "%.*s:***%.*s", (int)colon, url.ptr, (int)(url.ptr + url.len - at), at);
+    buf_char(&text, '\0');
+    return text.ptr;
+}
+
+static void append(struct endpoints *e, struct endpoint one)
+{
+    e->items = mem_realloc(e->items, (e->count + 1) * sizeof(*e->items));
+    e->items[e->count++] = one;
+}
+
 int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
 {
     struct endpoint one = {0};
@@ -146,21 +173,27 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
 
     int rc = divide(&one, entry, buf_as_span(&text), scheme, why);
 
-    one.text = copy(buf_as_span(&text));
+    one.text = copy_without_password(buf_as_span(&text), scheme);
     buf_fini(&text);
-    e->items = mem_realloc(e->items, (e->count + 1) * sizeof(*e->items));
-    e->items[e->count++] = one;
+    append(e, one);
     return rc;
 }
 
 int endpoints_add_list(struct endpoints *e, const char *list, struct buf *why)
 {
     struct span rest = span_of(list);
+    size_t bytes_before = why->len;
 
     for (;;) {
         size_t comma = find(rest, ',');
         int rc = endpoints_add(e, (struct span){rest.ptr, comma}, why);
 
+        /* The whole list counts, because a password may have a comma. */
+        if (rc != 0 && endpoints_may_hold_password(span_of(list))) {
+            why->len = bytes_before;
+            buf_lit(why, "invalid endpoint, which is not shown because it may hold a password. "
+                         "Write http://HOST:PORT, and log in with --username");
+        }
         if (rc != 0 || comma == rest.len)
             return rc;
         rest = span_from(rest, comma + 1);
@@ -201,24 +234,25 @@ void endpoints_shuffle(struct endpoints *e)
     }
 }
 
-static size_t count_text(const struct endpoints *e, const char *text)
+static size_t count_same(const struct endpoints *e, const struct endpoint *one)
 {
     size_t n = 0;
 
     for (size_t i = 0; i < e->count; i++)
-        n += strcmp(e->items[i].text, text) == 0;
+        n += strcmp(e->items[i].root, one->root) == 0 && strcmp(e->items[i].path, one->path) == 0;
     return n;
 }
 
-int endpoints_add_missing(struct endpoints *e, const struct endpoints *others, struct buf *why)
+void endpoints_add_missing(struct endpoints *e, const struct endpoints *others)
 {
-    int rc = 0;
+    for (size_t i = 0; i < others->count; i++) {
+        const struct endpoint *one = &others->items[i];
 
-    for (size_t i = 0; rc == 0 && i < others->count; i++) {
-        if (count_text(e, others->items[i].text) == 0)
-            rc = endpoints_add(e, span_of(others->items[i].text), why);
+        if (count_same(e, one) == 0)
+            append(e, (struct endpoint){.text = mem_strdup(one->text),
+                                        .root = mem_strdup(one->root),
+                                        .path = mem_strdup(one->path)});
     }
-    return rc;
 }
 
 bool endpoints_equal(const struct endpoints *a, const struct endpoints *b)
@@ -226,7 +260,7 @@ bool endpoints_equal(const struct endpoints *a, const struct endpoints *b)
     if (a->count != b->count)
         return false;
     for (size_t i = 0; i < a->count; i++) {
-        if (count_text(a, a->items[i].text) != count_text(b, a->items[i].text))
+        if (count_same(a, &a->items[i]) != count_same(b, &a->items[i]))
             return false;
     }
     return true;

@@ -210,6 +210,13 @@ static int no_value(struct opts *o, const struct opt_def *def, struct span name,
     return ERR_USAGE;
 }
 
+int opts_shown_bytes(const char *word)
+{
+    size_t dashes = strspn(word, "-=");
+
+    return (int)(dashes + strcspn(word + dashes, "=:"));
+}
+
 static int no_option(struct opts *o, const struct flags *f, struct buf *why)
 {
     bool is_malformed = f->name.len == 0 || f->name.ptr[0] == '-';
@@ -218,15 +225,16 @@ static int no_option(struct opts *o, const struct flags *f, struct buf *why)
     if (voice_get() == VOICE_PLAIN)
         opts_add_unknown(why, f->word);
     else if (is_malformed)
-        buf_printf(why, "bad flag syntax: %s", f->word);
+        buf_printf(why, "bad flag syntax: %.*s", opts_shown_bytes(f->word), f->word);
     else
-        buf_printf(why, "flag provided but not defined: -%.*s", (int)f->name.len, f->name.ptr);
+        buf_printf(why, "flag provided but not defined: -%.*s", opts_shown_bytes(f->name.ptr),
+                   f->name.ptr);
     return ERR_USAGE;
 }
 
 void opts_add_unknown(struct buf *why, const char *word)
 {
-    buf_printf(why, "unknown option %.*s", (int)strcspn(word, "="), word);
+    buf_printf(why, "unknown option %.*s", opts_shown_bytes(word), word);
 }
 
 static void set_fallbacks(struct opts *o)

@@ -77,7 +77,10 @@ int opts_parse_joined(struct opts *o, const struct opt_def *defs, size_t defs_co
                       enum opts_place place, enum opts_syntax syntax, struct opts_joins joins,
                       char **words, size_t count, struct buf *why) CP_MUST_CHECK;
 void opts_fini(struct opts *o);
-/* Appends the error for WORD. It leaves out a value after `=`, which may be a password. */
+/* How much of an unknown option a message may show. The rest may be a password, as in
+ * --password=sesame or -ukim:sesame. */
+int opts_shown_bytes(const char *word);
+/* Appends the error for WORD. */
 void opts_add_unknown(struct buf *why, const char *word);
 
 /* Returns a copy for opts_fini, which borrows the same words. */

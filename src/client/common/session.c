@@ -3,6 +3,7 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "base/voice.h"
 #include "client/common/dns.h"
 #include "client/common/password.h"
@@ -14,6 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+
+#define DEFAULT_ENDPOINTS "http://127.0.0.1:2379,http://127.0.0.1:4001"
 
 /* COPSE_NAME, or where that is absent or empty ETCDCTL_NAME; "" at last. */
 static const char *variable(const char *name)
@@ -44,7 +47,8 @@ static bool any_discovered(const struct session *s)
     return opts_flag(s->global, "insecure-discovery") || variable("INSECURE_DISCOVERY")[0] != '\0';
 }
 
-static int read_endpoints(struct session *s, struct buf *why)
+/* Returns "" if no option or variable has a say. */
+static const char *given_endpoints(const struct session *s)
 {
     static const struct {
         const char *option, *name;
@@ -53,6 +57,22 @@ static int read_endpoints(struct session *s, struct buf *why)
         {"endpoint", "ENDPOINT"},
         {"peers", "PEERS"},
     };
+
+    for (size_t i = 0; i < CP_COUNT(sources); i++) {
+        const char *list = option_or_env(s, sources[i].option, sources[i].name);
+
+        if (list[0] != '\0')
+            return list;
+    }
+    /* In `COPSE_ENDPOINTS= copse ...`, the user chooses the default over an exported address. */
+    if (getenv("COPSE_ENDPOINTS") != NULL || getenv("ETCDCTL_ENDPOINTS") != NULL)
+        return DEFAULT_ENDPOINTS;
+    return "";
+}
+
+static int read_endpoints(struct session *s, struct buf *why)
+{
+    const char *list = given_endpoints(s);
     const char *domain = option_or_env(s, "discovery-srv", "DISCOVERY_SRV");
 
     if (domain[0] != '\0') {
@@ -61,13 +81,7 @@ static int read_endpoints(struct session *s, struct buf *why)
         if (rc != 0 || s->client.endpoints.count > 0)
             return rc;
     }
-    for (size_t i = 0; i < CP_COUNT(sources); i++) {
-        const char *list = option_or_env(s, sources[i].option, sources[i].name);
-
-        if (list[0] != '\0')
-            return endpoints_add_list(&s->client.endpoints, list, why);
-    }
-    return endpoints_add_list(&s->client.endpoints, "http://127.0.0.1:2379,http://127.0.0.1:4001",
+    return endpoints_add_list(&s->client.endpoints, list[0] != '\0' ? list : DEFAULT_ENDPOINTS,
                               why);
 }
 
@@ -245,6 +259,39 @@ static void take_given_endpoints(struct client *c)
     c->wants_https = endpoints_count_https(&c->endpoints) == c->endpoints.count;
 }
 
+static void add_option(struct buf *out, const char *name, const char *value)
+{
+    if (value[0] == '\0')
+        return;
+    buf_printf(out, " %s%s ", name[1] != '\0' ? "--" : "-", name);
+    shell_word(out, span_of(value));
+}
+
+/* The address is repeated even from a variable, which may have been set for this command alone. The
+ * rest is repeated only from options, because to lose such a variable leads to no other cluster. */
+static struct command_start command_start_of(const struct session *s)
+{
+    static const char *const files[] = {"ca-file", "cert-file", "key-file"};
+    const char *list = given_endpoints(s);
+    const char *domain = option_or_env(s, "discovery-srv", "DISCOVERY_SRV");
+    struct command_start start = {.program = s->program};
+
+    add_option(&start.cluster, "discovery-srv", domain);
+    if (domain[0] != '\0' && any_discovered(s))
+        buf_lit(&start.cluster, " --insecure-discovery");
+    /* The placeholder is refused if it is pasted. */
+    add_option(&start.cluster, "endpoints",
+               endpoints_may_hold_password(span_of(list)) ? "http://HOST:PORT" : list);
+    if (opts_flag(s->global, "no-sync"))
+        buf_lit(&start.cluster, " --no-sync");
+    for (size_t i = 0; i < CP_COUNT(files); i++)
+        add_option(&start.cluster, files[i], opts_text(s->global, files[i]));
+    if (s->client.user != NULL && opts_text(s->global, "username")[0] != '\0')
+        add_option(&start.account, "u", s->client.user);
+    add_option(&start.account, "password-file", opts_text(s->global, "password-file"));
+    return start;
+}
+
 enum exit_status session_open(struct session *s, bool with_sync)
 {
     struct buf why = {0};
@@ -276,6 +323,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
     tell_left_out(s, &left_out);
     warn_of_keys_path(s);
     take_given_endpoints(&s->client);
+    s->client.command_start = command_start_of(s);
     s->client.http = http_new(&tls);
     s->client.seeks_live = opts_flag(s->global, "no-sync") && !session_is_etcdctl(s);
     s->client.debug = opts_flag(s->global, "debug");
@@ -316,8 +364,9 @@ void session_copy(const struct session *s, struct session *out)
         .user = c->user != NULL ? mem_strdup(c->user) : NULL,
         .password = c->password != NULL ? mem_strdup(c->password) : NULL,
         .password_file = c->password_file,
+        .command_start = command_start_of(s),
     };
-    CP_ASSERT(endpoints_add_missing(&out->client.endpoints, &c->endpoints, &ignored) == 0);
+    endpoints_add_missing(&out->client.endpoints, &c->endpoints);
     buf_fini(&ignored);
 }
 
@@ -335,11 +384,11 @@ int session_find_members(struct session *s, struct fail *f)
     }
     if (opts_flag(s->global, "no-sync"))
         return 0;
+    if (c->given.count == 0)
+        endpoints_add_missing(&c->given, &c->endpoints);
 
-    int rc = c->given.count > 0 ? 0 : endpoints_add_missing(&c->given, &c->endpoints, &f->text);
+    int rc = sync_in_time(s, f);
 
-    if (rc == 0)
-        rc = sync_in_time(s, f);
     /* If only this step is out of time, other endpoints have not been asked. */
     if (f->cause == FAIL_OUT_OF_TIME && client_has_time(c))
         f->cause = FAIL_SILENT;
@@ -408,11 +457,18 @@ static void print_err(const char *before, const struct buf *text)
     fputc('\n', stderr);
 }
 
+static void print_advice(const struct fail *f)
+{
+    if (f->advice.len > 0)
+        fwrite(f->advice.ptr, 1, f->advice.len, stderr);
+}
+
 enum exit_status session_fail(const struct fail *f, enum exit_status status)
 {
     print_err("Error:  ", &f->text);
     if (f->detail.len > 0)
         print_err("", &f->detail);
+    print_advice(f);
     return status;
 }
 
@@ -425,6 +481,7 @@ enum exit_status session_fail_text(const char *text, enum exit_status status)
 enum exit_status session_fail_bare(const struct fail *f)
 {
     print_err("", &f->text);
+    print_advice(f);
     return EXIT_ARGUMENTS;
 }
 

@@ -187,7 +187,7 @@ enum exit_status transaction_fail(struct fail *f, enum exit_status status, const
 {
     struct buf *text = &f->text;
 
-    /* client_do advises against repeating a write, but these commands are safe to repeat. */
+    /* `if_unknown` takes the place of what client_do says about repeating a write. */
     if (if_unknown != NULL && f->doubt_at > 0 && f->doubt_at < text->len)
         text->len = f->doubt_at;
     while (text->len > 0 && text->ptr[text->len - 1] == '\n')

@@ -78,6 +78,7 @@ struct fail {
     struct buf detail;       /* printed after the text when every endpoint failed; else empty */
     struct buf reason;       /* the `cause` of an error of the API; see reply_names_condition */
     struct buf lack;         /* names a missing right, after the text in a log line; or empty */
+    struct buf advice;       /* whole lines that session_fail prints last; or empty */
 };
 
 enum fail_remedy fail_remedy(const struct fail *f);
@@ -97,7 +98,8 @@ void fail_merge(struct fail *all, const struct fail *one);
 
 /* Whether the key does not exist, also because a value is in the place of its directory. */
 bool fail_is_missing(const struct fail *f);
-/* Puts the failure into one line that stays the same when it repeats. Returns ERR_NET. */
+/* Puts the failure into one line that stays the same when it repeats. Returns ERR_NET. The advice
+ * is left out, because reports must not get its addresses and paths. */
 int fail_explain(const struct fail *f, struct err *e);
 
 /* Returns `f->text`, after appending the prefix that etcdctl gives the errors of its Go package. */
@@ -113,6 +115,7 @@ static inline void fail_fini(struct fail *f)
     buf_fini(&f->detail);
     buf_fini(&f->reason);
     buf_fini(&f->lack);
+    buf_fini(&f->advice);
 }
 
 static inline void fail_clear(struct fail *f)

@@ -243,9 +243,8 @@ static int delete_blocking(struct import_plan *p, const struct listing_node *n,
     if (!may_delete(p, n->key)) {
         buf_printf(why, "line %u: on the server ", e->line);
         buf_span(why, n->key);
-        buf_printf(why, " is a %s; delete it%s", n->dir ? "directory" : "file",
-                   p->deletes ? ""
-                              : ", or use --delete, which deletes every key that the input lacks");
+        buf_printf(why, " is a %s, but the input needs a %s there", n->dir ? "directory" : "file",
+                   n->dir ? "file" : "directory");
         return ERR_MALFORMED;
     }
     add_deletion(p, PLAN_BLOCKING_FILES, n);

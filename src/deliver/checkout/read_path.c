@@ -89,8 +89,7 @@ static bool add_only_value(const struct read_path *source, struct document *d, m
              fnmatch("*.env.*", basename(source->path), FNM_CASEFOLD) == 0 &&
              fnmatch("*.age", source->path, 0) != 0)
         document_warn(d, "the file becomes one value; give --format env for a key for each line, "
-                         "or --format raw if that is right. If it has been stored, and you want to "
-                         "replace that value with keys, give --format env --delete");
+                         "or --format raw if that is right");
     return add_bytes(d, SPAN(""), bytes, mode);
 }
 
@@ -210,7 +209,8 @@ static bool follow_link(const struct reader *r, struct level *link)
         good = document_refuse(r->out, "a link to a directory needs --follow-links");
     else if (!r->source->follows_links &&
              !key_path_is_below(span_of(target), span_of(r->top->real)))
-        good = document_refuse(r->out, "the link leads out of the source; add --follow-links");
+        good = document_refuse(r->out, "the link leads out of the source; add --follow-links if "
+                                       "all who read these keys may see its target");
     else
         link->real = join(r->out, target, "");
     free(target);

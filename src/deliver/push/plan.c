@@ -1,15 +1,14 @@
 #include "deliver/push/plan.h"
 
 #include "base/mem.h"
-#include "base/proto/limits.h"
-#include "client/common/key_request.h"
+#include "base/shell_word.h"
 #include "client/common/preview.h"
 #include "client/common/transaction.h"
-#include "client/program/shell.h"
 #include "client/tree/key_path.h"
 #include "deliver/document/read.h"
 
 #define USE_RAW "--format raw stores the file as one value"
+#define OR_UNDO "or undo this push with rollback --change if you keep a key history"
 
 struct planner {
     struct push_plan *plan;
@@ -74,77 +73,39 @@ static bool refuse(struct planner *p, struct span key, const char *reason)
     return false;
 }
 
-/* ---- advice: each command ends its line, so that it can be copied ---- */
+/* ---- advice ---- */
 
-static bool reads_input(const struct planner *p)
+static void advise(const struct planner *p, struct buf *out, const char *purpose, const char *words,
+                   struct span key)
 {
-    return p->rules->path == NULL || strcmp(p->rules->path, "-") == 0;
-}
-
-static void add_path(struct buf *out, const struct planner *p)
-{
-    if (!reads_input(p) && p->rules->path[0] == '-')
-        buf_lit(out, "./");
-    shell_word(out, span_of(reads_input(p) ? "-" : p->rules->path));
-}
-
-static void end_command(struct buf *out, const char *text, struct span key)
-{
-    buf_printf(out, "%s ", text);
-    shell_word(out, key);
-    buf_char(out, '\n');
-}
-
-static void add_raw_push(struct buf *out, const struct planner *p, const char *options,
-                         struct span key)
-{
-    buf_printf(out, "copse push --format raw %s", options);
-    add_path(out, p);
-    end_command(out, "", key);
+    if (p->rules->command_start == NULL)
+        return;
+    buf_printf(out, "%s: ", purpose);
+    advised_command_add(out, p->rules->command_start, words, key);
 }
 
 /* As with cp, a file that is pushed to a directory was most likely meant to go into it. */
 static void add_key_inside(struct buf *out, const struct planner *p)
 {
-    buf_span(out, tree_entry_key(p->top));
-    buf_printf(out, "/%s", reads_input(p) ? "NAME" : basename(p->rules->path));
-}
+    bool reads_input = p->rules->path == NULL || strcmp(p->rules->path, "-") == 0;
+    struct buf key = {0};
 
-/* The caller ends the line. */
-static struct buf *begin_warning(struct planner *p, struct span key, const char *text)
-{
-    struct buf *out = &p->plan->warnings;
-
-    buf_lit(out, "Warning: ");
-    preview_text(out, key);
-    buf_printf(out, " %s", text);
-    return out;
-}
-
-static void warn_of_split(struct planner *p)
-{
-    struct span key = tree_entry_key(p->top);
-    struct buf *out =
-        begin_warning(p, key, "becomes a directory of keys; to store the file as it is, run: ");
-
-    add_raw_push(out, p, "--delete ", key);
+    buf_span(&key, tree_entry_key(p->top));
+    buf_printf(&key, "/%s", reads_input ? "NAME" : basename(p->rules->path));
+    shell_word(out, buf_as_span(&key));
+    buf_fini(&key);
 }
 
 static void warn_of_slash(struct planner *p)
 {
     struct span key = tree_entry_key(p->top);
-    struct buf *out = begin_warning(
-        p, key, "becomes one value, not a directory; to store the file below it, run: ");
-    struct buf meant = {0};
+    struct buf text = {0};
 
-    if (!p->rules->is_dry_run || (p->present->count > 0 && !p->present->nodes[0].dir)) {
-        buf_lit(out, "copse rm ");
-        shell_word(out, key);
-        buf_lit(out, " && ");
-    }
-    add_key_inside(&meant, p);
-    add_raw_push(out, p, "", buf_as_span(&meant));
-    buf_fini(&meant);
+    buf_lit(&text, " becomes one value, not a directory; to store the file below it, push to ");
+    add_key_inside(&text, p);
+    warn(p, "", key, buf_cstr(&text));
+    advise(p, &p->plan->warnings, "Before that, remove the value", "rm", key);
+    buf_fini(&text);
 }
 
 static bool has_private_key(struct span value)
@@ -173,67 +134,48 @@ static void warn_of_modes(struct planner *p)
 
 static bool refuse_file_for_directory(struct planner *p, struct span dir)
 {
-    struct buf meant = {0};
-
-    if (document_reader_for(dir) != NULL && !p->rules->key_ends_in_slash) {
-        buf_lit(&p->plan->advice,
-                "If an earlier push has split this file into keys, replace them: ");
-        add_raw_push(&p->plan->advice, p, "--delete ", dir);
-        return refuse(p, dir, "is a directory on the server");
-    }
-    add_key_inside(&meant, p);
+    if (document_reader_for(dir) != NULL && !p->rules->key_ends_in_slash)
+        return refuse(p, dir,
+                      "is a directory on the server; if an earlier push has split this file into "
+                      "keys, --format raw --delete replaces them");
     refuse(p, dir.len > 0 ? dir : SPAN("/"),
            "is a directory on the server; to store the file in it, push to ");
-    preview_text(&p->plan->error, buf_as_span(&meant));
-    buf_fini(&meant);
+    add_key_inside(&p->plan->error, p);
+    return false;
+}
+
+/* Whether the node ahead, or one below it, expires, as the keys of running programs do. */
+static bool holds_expiring(const struct planner *p)
+{
+    const struct listing_node *nodes = p->present->nodes;
+
+    for (size_t i = p->at;
+         i < p->present->count && key_path_is_within(nodes[i].key, nodes[p->at].key); i++) {
+        if (nodes[i].has_expiration)
+            return true;
+    }
     return false;
 }
 
 /* Advises no --delete, which would also remove all other keys that the source lacks. */
 static bool refuse_other_kind(struct planner *p, const struct listing_node *n)
 {
-    end_command(&p->plan->advice,
-                n->dir ? "If you no longer need its keys, first run: copse rm -r"
-                       : "If you no longer need that value, first run: copse rm",
-                n->key);
+    if (!holds_expiring(p))
+        advise(p, &p->plan->advice,
+               n->dir ? "If you no longer need its keys, first run"
+                      : "If you no longer need that value, first run",
+               n->dir ? "rm -r" : "rm", n->key);
     return refuse(p, n->key,
                   n->dir ? "is a directory on the server, but a value in the source"
                          : "is a value on the server, but a directory in the source");
 }
 
-static bool fits_into_set(struct span value)
+static const char *advice_on_size(const struct tree_entry *top)
 {
-    struct buf form = {0};
-
-    pair_value(&form, value);
-
-    bool fits = form.len <= LIMIT_FORM_BYTES;
-
-    buf_fini(&form);
-    return fits;
-}
-
-static void advise_on_size(struct planner *p)
-{
-    struct buf *error = &p->plan->error, *out = &p->plan->advice;
-
-    if (p->top->line > 0) {
-        buf_lit(error, ". Push its parts one by one, or the file as one value with --format raw");
-    } else if (p->top->kind == TREE_DIR) {
-        buf_lit(error, ". Push its files or subdirectories one by one");
-    } else if (!fits_into_set(tree_entry_value(p->top))) {
-        buf_lit(error, ". Compress or split the file");
-    } else {
-        buf_lit(
-            out,
-            "push encodes the file, which makes it larger. To send it as it is, run: copse set ");
-        shell_word(out, tree_entry_key(p->top));
-        if (!reads_input(p)) {
-            buf_lit(out, " <");
-            add_path(out, p);
-        }
-        buf_lit(out, " >/dev/null\n");
-    }
+    if (top->line > 0)
+        return "Push its parts one by one, or the file as one value with --format raw";
+    return top->kind == TREE_DIR ? "Push its files or subdirectories one by one"
+                                 : "Compress or split the file";
 }
 
 /* ---- planning ---- */
@@ -257,7 +199,8 @@ static bool has_content(const struct planner *p, const struct tree_entry *e)
 static void take_entry(struct planner *p, const struct listing_node *old)
 {
     if (old == NULL && is_split_document(p))
-        warn_of_split(p);
+        warn(p, "", tree_entry_key(p->top),
+             " becomes a directory of keys; to store the file as it is, add --format raw --delete");
 
     const struct tree_entry *e = p->entry++;
     struct span key = tree_entry_key(e), value = tree_entry_value(e);
@@ -266,9 +209,10 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     if (e->is_list && !is_in_list(p, key))
         p->list = key;
     /* A transaction cannot change both a directory and what is in it. */
-    if (is_dir && old != NULL && old->has_expiration)
-        end_command(begin_warning(p, key, "will expire with all its keys; "),
-                    "to remove its TTL, run: copse updatedir", key);
+    if (is_dir && old != NULL && old->has_expiration) {
+        warn(p, "", key, " will expire with all its keys");
+        advise(p, &p->plan->warnings, "To remove its TTL, run", "updatedir", key);
+    }
     if (has_content(p, e)) /* directories appear with their content */
         return;
     if (old != NULL && (is_dir || (span_eq(old->value, value) && !old->has_expiration))) {
@@ -277,7 +221,7 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     }
     if (old != NULL && e->line == 0 && value.len == 0 && old->value.len > 0) /* a whole file */
         warn(p, "an empty file replaces the value of ", key,
-             "; if that is a mistake, push the right file, or roll back if you keep a key history");
+             "; if that is a mistake, push the right file, " OR_UNDO);
     if (old == NULL && p->executable.len == 0 && e->is_executable)
         p->executable = key;
     if (old == NULL && p->private_key.len == 0 && has_private_key(value))
@@ -298,7 +242,7 @@ static void warn_of_empty_directory(struct planner *p, struct span deleted)
     if (p->empty_dir.len == 0 || !key_path_is_within(deleted, p->empty_dir))
         return;
     warn(p, "an empty directory replaces the values of ", p->empty_dir,
-         "; if that is a mistake, push the right files, or roll back if you keep a key history");
+         "; if that is a mistake, push the right files, " OR_UNDO);
     p->empty_dir = SPAN("");
 }
 
@@ -391,13 +335,13 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
     if (good && span_eq(key, SPAN("/")) && plan->counts.deleted > 0 && !p.shares_a_key)
         good = refuse(&p, key,
                       "has none of the names of the source, so --delete would empty the store; "
-                      "name another key, or remove the old keys with copse rm -r");
+                      "name another key");
     if (good && json_array_size(p.operations) > 0) {
         plan->transaction = transaction_new(p.operations, rules->message);
         transaction_require_tree(plan->transaction, key, present->index);
         good = transaction_fits(plan->transaction, "push", &plan->error);
         if (!good)
-            advise_on_size(&p);
+            buf_printf(&plan->error, ". %s", advice_on_size(p.top));
     }
     json_decref(p.operations);
     return good;

@@ -25,12 +25,13 @@ struct push_plan {
 };
 
 struct push_rules {
-    bool deletes; /* --delete */
-    bool is_dry_run;
+    bool deletes;           /* --delete */
     bool key_ends_in_slash; /* as the user has typed it */
     const char *path;       /* of the source; "-" for standard input; may be NULL */
     struct exclude exclude;
     struct span message; /* may be empty */
+    /* NULL: advise no command, because it would get around a dry run or the canaries. */
+    const struct command_start *command_start;
 };
 
 /* `present` is empty if the key is missing. Returns false, with the error set, if the push is

@@ -10,7 +10,6 @@
 #include "client/common/print.h"
 #include "client/common/reply.h"
 #include "client/common/transaction.h"
-#include "client/program/shell.h"
 #include "deliver/checkout/git.h"
 #include "deliver/checkout/source_tree.h"
 #include "deliver/push/canary_run.h"
@@ -41,7 +40,6 @@ struct push {
     /* Of the last attempt. */
     enum { RETRY_NEVER, RETRY_SOON, RETRY_OUTAGE } retry;
     struct fail fail;
-    struct buf advice; /* as in the plan */
     struct push_counts counts;
     uint64_t index;  /* of the tree */
     uint64_t change; /* of the own transaction; 0 if there is none, or its response was lost */
@@ -176,7 +174,7 @@ static enum exit_status push_onto(struct push *p, const struct fetched_tree *pre
         status = carry_out(p, &plan, present->index);
     else
         buf_span(&p->fail.text, buf_as_span(&plan.error));
-    buf_span(&p->advice, buf_as_span(&plan.advice));
+    buf_span(&p->fail.advice, buf_as_span(&plan.advice));
     if (plan.transaction != NULL)
         p->makes_directory = present->count == 0 && p->wanted.entries[0].kind == TREE_DIR;
     if (status == EXIT_FINE)
@@ -203,18 +201,18 @@ static enum exit_status attempt(struct push *p)
 /* Says nothing if the server cannot tell. */
 static void suggest_history(const struct push *p)
 {
-    struct buf key = {0};
+    struct buf command = {0};
     struct fail f = {0};
     json_t *rules = json_array();
 
-    shell_word(&key, push_key(&p->wanted));
+    advised_command_add(&command, &p->session->client.command_start, "history --keep 90d",
+                        push_key(&p->wanted));
     if (history_rules_fetch(p->session, p->source.key, rules, &f) == 0 &&
         json_array_size(rules) == 0)
-        fprintf(stderr, "To be able to undo later pushes: %s history --keep 90d %s\n",
-                p->session->program, buf_cstr(&key));
+        fprintf(stderr, "To be able to undo later pushes: %s", buf_cstr(&command));
     json_decref(rules);
     fail_fini(&f);
-    buf_fini(&key);
+    buf_fini(&command);
 }
 
 static void report_success(const struct push *p)
@@ -265,7 +263,6 @@ static enum exit_status push_with_retries(struct push *p)
         canary_run_end(&p->canaries, status == EXIT_FINE);
     if (status != EXIT_FINE) {
         status = report_failure(p, status);
-        fputs(buf_cstr(&p->advice), stderr);
         canary_run_raise();
     } else if (!opts_flag(p->options, "dry-run")) {
         report_success(p);
@@ -302,7 +299,6 @@ static enum exit_status read_options(struct push *p)
     if (source_tree_read_options(o, &p->source, &e) != 0)
         return session_refuse(e.text);
     p->rules = (struct push_rules){.deletes = opts_flag(o, "delete"),
-                                   .is_dry_run = opts_flag(o, "dry-run"),
                                    .key_ends_in_slash = *basename(o->args[1]) == '\0',
                                    .path = o->args[0],
                                    .exclude = p->source.exclude};
@@ -314,6 +310,8 @@ static enum exit_status read_options(struct push *p)
         return session_refuse("--exit-code and --keys need --dry-run");
     if (opts_flag(o, "dry-run") && canary_run_is_wanted(&p->canaries))
         return session_refuse("--dry-run changes no machine; omit --canary and --canary-on");
+    if (!opts_flag(o, "dry-run") && !canary_run_is_wanted(&p->canaries))
+        p->rules.command_start = &p->session->client.command_start;
     return EXIT_FINE;
 }
 
@@ -327,7 +325,6 @@ static enum exit_status push_run(struct session *s, const struct opts *o)
     canary_run_fini(&p.canaries);
     tree_input_fini(&p.wanted);
     fail_fini(&p.fail);
-    buf_fini(&p.advice);
     buf_fini(&p.commit);
     return status;
 }
