@@ -25,6 +25,7 @@ import traceback
 
 from lib.background import Background
 from lib.harness import Skipped, run
+from lib.loader import LAUNCHER
 from lib.member import copse, free_url
 from lib.released_program import NEWEST, released_program
 from system.week.ordinary_day import ELECTION_S, MACHINES, MEMBER_IS_AWAY, OrdinaryDay
@@ -264,7 +265,7 @@ def walk(seed, options):
 def case(seed, options):
     """Seeds that run side by side each get a process, which keeps their output apart."""
     def in_process():
-        words = [sys.executable, __file__, str(seed), "--steps", str(options.steps), *["--verbose"] * options.verbose]
+        words = [sys.executable, LAUNCHER, __file__, str(seed), "--steps", str(options.steps), *["--verbose"] * options.verbose]
         done = subprocess.run(words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         if done.returncode == 77:
             raise Skipped(done.stdout)
