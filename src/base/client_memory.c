@@ -306,7 +306,7 @@ static struct memory_step cut_largest(struct client_pool *pools, unsigned n, voi
         }
     }
     if (largest == NULL)
-        return (struct memory_step){MEMORY_NOTHING};
+        return (struct memory_step){.action = MEMORY_NOTHING};
     if (largest->owner != owner)
         return (struct memory_step){MEMORY_WAKE, .owner = largest->owner};
     set_stalled(largest, 0);
@@ -373,13 +373,13 @@ static struct memory_step next_of_pool(struct client_pool *pool, void *owner, ui
         }
         let_smaller_pass(claim, now_ms);
     }
-    return (struct memory_step){MEMORY_NOTHING};
+    return (struct memory_step){.action = MEMORY_NOTHING};
 }
 
 struct memory_step client_memory_next(struct memory_budget *budget, void *owner, uint64_t now_ms)
 {
     struct client_memory *m = &budget->clients;
-    struct memory_step step = {MEMORY_NOTHING};
+    struct memory_step step = {.action = MEMORY_NOTHING};
     pthread_mutex_lock(&m->lock);
     /* The owner's own steps come first. Whoever is woken then wakes the next. */
     for (unsigned i = 0; i < POOLS && step.claim == NULL; i++) {
