@@ -106,7 +106,8 @@ static int certify_member(struct plan *plan, const struct planned_member *m, str
         keeps_key ? folder_read(f, m->name, "key.pem", &key, e) : certificates_make_key(&key, e);
 
     if (rc == -ENOENT)
-        err_add(e, ". Copy it back from the member. If that is gone, run init with --remove");
+        err_add(e, ". Copy it back from the member. If the member has left the cluster for good, "
+                   "run init with --remove");
     if (!keeps_key)
         buf_span(folder_plan(f, m->name, "key.pem", FILE_SECRET), buf_as_span(&key));
     if (rc == 0)

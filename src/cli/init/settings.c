@@ -1,15 +1,13 @@
 #include "cli/init/settings.h"
 
+#include "base/shell_word.h"
 #include "cli/init/certificates.h"
 #include "cli/init/yaml_edit.h"
-#include "client/program/shell.h"
 
 #define ENDPOINTS "export COPSE_ENDPOINTS="
 
 void settings_path(struct buf *out, const char *dir, const char *subfolder, const char *name)
 {
-    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-                                "/._-+";
     struct span rest = span_of(dir);
 
     while (rest.len > 0 && rest.ptr[rest.len - 1] == '/')
@@ -17,7 +15,7 @@ void settings_path(struct buf *out, const char *dir, const char *subfolder, cons
     /* scp takes what stands before a colon for a host. */
     if (dir[0] == '-' || (dir[0] != '/' && strchr(dir, ':') != NULL))
         buf_lit(out, "./");
-    if (dir[strspn(dir, plain)] != '\0')
+    if (!shell_word_is_plain(rest))
         shell_quote(out, rest);
     else
         buf_span(out, rest);

@@ -1,7 +1,7 @@
 #include "cli/init/steps.h"
 
+#include "base/shell_word.h"
 #include "cli/init/settings.h"
-#include "client/program/shell.h"
 
 #define VARIABLES "/etc/default/copse"
 #define DATA      "/var/lib/copse"
@@ -170,9 +170,10 @@ static void begin(const struct steps *s)
     const struct planned_change *c = s->change;
 
     buf_lit(s->out,
-            "Only local files have changed. Run these commands one at a time, and repeat "
-            "each copse status\nuntil all members are up. If a host has a copse before 1.9.0, "
-            "\"Repair without systemd\" in repair.md\nhas the steps in place of copse service.\n"
+            "Only local files have changed. Run these commands one at a time and in one shell, "
+            "because the first chooses the cluster.\nRepeat each copse status until all members "
+            "are up, and it does not say \"no leader\".\nIf a host has a copse before 1.9.0, "
+            "\"Repair without systemd\" in repair.md has the steps in place of copse service.\n"
             "If init has made only the certificates of this cluster, follow secure-later.md "
             "instead, because\nits copse.yaml would lock out your clients.\n");
     buf_lit(s->out, "\n  . ");
@@ -384,6 +385,20 @@ static void change_members(const struct steps *s)
     update_endpoints(s);
 }
 
+/* Founders that first start with the state "existing" elect no leader. The read shows that this
+ * member is past that point, even if all commands are pasted at once. */
+static void forbid_second_founding(const struct steps *s, const struct planned_member *m)
+{
+    by_hand(s, m, "set initial-cluster-state to existing in the copse.yaml with which it runs");
+    if (!is_service(s, m))
+        return;
+    ask(s, m);
+    buf_printf(s->out,
+               " ls --quorum / && ssh -n %s 'echo COPSE_INITIAL_CLUSTER_STATE=existing >>" VARIABLES
+               "'\n",
+               m->at.host);
+}
+
 static void create_cluster(const struct steps *s)
 {
     const struct member_list *list = &s->change->after;
@@ -391,7 +406,8 @@ static void create_cluster(const struct steps *s)
     if (list->n > 1 && is_service(s, &list->members[0]))
         buf_lit(s->out,
                 "If the service has run on a machine before, stop it there, and move " DATA
-                "/member away.\nWith its old data, it would not join the others. Also move away "
+                "/member away.\nWith its old data, it would not join the others. The new cluster "
+                "will not have those keys.\nAlso move away "
                 "its copse.yaml and ca.pem in /etc/copse, which scp would replace,\nand delete "
                 "any COPSE_JOIN and COPSE_INITIAL_CLUSTER_STATE from " VARIABLES
                 ", or it would wait for its old cluster.\n\n");
@@ -406,15 +422,14 @@ static void create_cluster(const struct steps *s)
         buf_printf(s->out, " && ssh -n %s 'systemctl enable copse && systemctl restart copse'\n",
                    m->at.host);
     }
-    if (list->n == 1 && is_service(s, &list->members[0])) {
-        buf_lit(s->out,
-                "\nOnce it has started, keep it from starting with an empty store if it ever "
-                "loses its data:\n\n");
-        on_host(s, &list->members[0], "echo COPSE_INITIAL_CLUSTER_STATE=existing >>" VARIABLES);
-    }
-    buf_lit(s->out, "\nThen log in:\n\n  . ");
+    buf_lit(s->out, "\nThen log in. Repeat this until all members are up, and it does not say "
+                    "\"no leader\":\n\n  . ");
     settings_path(s->out, s->dir, "admin", "env");
-    buf_lit(s->out, " && copse status\n\nOther machines need only ");
+    buf_lit(s->out, " && copse status\n\nOnly then keep each member from founding a new, empty "
+                    "cluster if it ever loses its data:\n\n");
+    for (const struct planned_member *m = list->members; m < list->members + list->n; m++)
+        forbid_second_founding(s, m);
+    buf_lit(s->out, "\nOther machines need only ");
     settings_path(s->out, s->dir, "", "ca.pem");
     buf_lit(s->out, ". Keep ");
     settings_path(s->out, s->dir, "", "admin");
