@@ -12,6 +12,7 @@
 
 #define UNIT             "copse-helper.service"
 #define UNIT_FILE        "/run/systemd/system/" UNIT
+#define UNIT_MAX_BYTES   ((size_t)1 << 20)
 #define REPORT_FILE      HELPER_DIR "/report"
 #define REPORT_MAX_BYTES ((size_t)16 << 20) /* more than Linux lets a program have as arguments */
 
@@ -29,18 +30,45 @@ static const char ending[] = "Type=oneshot\n"
                              "StandardError=journal\n"
                              "Environment=" HELPER_VARIABLE "=";
 
+static int copy_file(struct buf *copy, const char *path, const char *variables, struct err *e)
+{
+    struct buf text = {0};
+    int rv = file_read(path, UNIT_MAX_BYTES, &text);
+
+    unit_text_copy(copy, buf_as_span(&text), variables);
+    buf_fini(&text);
+    return rv == 0 ? 0 : err_sys(e, -rv, "read %s", path);
+}
+
+/* Each file is read by itself, because a section ends with its file. */
+static int copy_service(struct buf *copy, const char *variables, struct err *e)
+{
+    struct buf shown = {0}, path = {0};
+    int rv = SYSTEMCTL(&shown, e, "show", "-p", "FragmentPath,DropInPaths", "copse.service");
+    struct span drop_ins = systemctl_property(&shown, "DropInPaths");
+
+    buf_span(&path, systemctl_property(&shown, "FragmentPath"));
+    while (rv == 0 && path.len > 0) {
+        rv = copy_file(copy, buf_cstr(&path), variables, e);
+        unit_text_take_path(&drop_ins, &path);
+    }
+    buf_fini(&shown);
+    buf_fini(&path);
+    return rv;
+}
+
 static int write_unit(enum helper_job job, const char *variables, struct err *e)
 {
-    struct buf original = {0}, copy = {0};
-    int rv = SYSTEMCTL(&original, e, "cat", "copse.service");
+    struct buf copy = {0};
 
     buf_lit(&copy, "[Unit]\nDescription=a step of the command copse service\n"
                    "StartLimitIntervalSec=0\nCollectMode=inactive-or-failed\n[Service]\n");
-    unit_text_copy(&copy, buf_as_span(&original), variables);
+
+    int rv = copy_service(&copy, variables, e);
+
     buf_printf(&copy, "%s%s\n", ending, helper_job_names[job]);
     if (rv == 0) /* a drop-in may hold secrets */
         rv = durable_file_replace(AT_FDCWD, UNIT_FILE, buf_as_span(&copy), 0600, e);
-    buf_fini(&original);
     buf_fini(&copy);
     return rv;
 }

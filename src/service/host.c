@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "service/old_data.h"
+#include "service/systemctl.h"
 #include "service/unit_text.h"
 #include "storage/disk/datadir.h"
 
@@ -90,8 +91,11 @@ static void name_directories(struct host *h)
 
 int host_read_settings(struct host *h)
 {
-    int rv = helper_run(HELPER_SETTINGS, NULL, &h->process, &h->err);
+    /* Until a reload, systemd does not list a new drop-in, which the next start would use. */
+    int rv = SYSTEMCTL(NULL, &h->err, "daemon-reload");
 
+    if (rv == 0)
+        rv = helper_run(HELPER_SETTINGS, NULL, &h->process, &h->err);
     if (rv == ERR_FOREIGN) {
         host_advise(h, "Its settings cannot be read without the risk that a server starts. If that "
                        "is another copy of copse, type this command with that program.");

@@ -102,6 +102,26 @@ void unit_text_copy(struct buf *out, struct span unit, const char *variables)
     buf_fini(&joined);
 }
 
+/* systemctl puts a path with special characters in double quotes. Old versions do not, so a space
+ * ends a path only if another one begins after it. */
+void unit_text_take_path(struct span *list, struct buf *path)
+{
+    bool is_quoted = span_starts(*list, SPAN("\""));
+    struct span rest = span_from(*list, is_quoted);
+
+    buf_clear(path);
+    for (; rest.len > 0; rest = span_from(rest, 1)) {
+        if (is_quoted ? rest.ptr[0] == '"'
+                      : span_starts(rest, SPAN(" /")) || span_starts(rest, SPAN(" \"/")))
+            break;
+        if (is_quoted && rest.ptr[0] == '\\' && rest.len > 1)
+            rest = span_from(rest, 1);
+        buf_char(path, rest.ptr[0]);
+    }
+    (void)span_cut(&rest, ' ');
+    *list = rest;
+}
+
 /* Returns what is between the first BEFORE and the next AFTER, or an empty span. */
 static struct span between(struct span text, struct span before, struct span after)
 {

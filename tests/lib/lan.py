@@ -37,12 +37,12 @@ nginx_says() {
     until [ "$(grep -c "$1" "$state.log")" -gt "$2" ]; do test -e "$state.pid"; sleep 0.05; done
 }
 case $1:$unit in
-cat:* | show:* | start:copse-helper) exec "$LAN/units/copse-unit" "$1" "$unit" ;;
+show:* | start:copse-helper) exec "$LAN/units/copse-unit" "$1" "$unit" ;;
 start:copse.socket) exec touch /run/copse.socket ;;
 stop:copse.socket) exec rm -f /run/copse.socket ;;
 esac
 case $1 in
-daemon-reload) ;;
+daemon-reload) exec "$LAN/units/copse-unit" "$1" copse ;;
 enable)
     units=$*; [ "${units%copse.socket ?*}" = "$units" ] || systemctl "$1" "$2" copse.socket
     grep -qsx "$unit" /etc/enabled || echo "$unit" >>/etc/enabled

@@ -1,6 +1,7 @@
 """What the stand-in for systemctl in lan.py needs for copse.service, its drop-ins, and the copy that `copse service` makes of it.
 
-    server_unit.py cat|show UNIT      prints what systemctl would, with all properties that copse asks for
+    server_unit.py show UNIT          prints what systemctl would, with all properties that copse asks for
+    server_unit.py daemon-reload UNIT notes which drop-ins `show` lists from now on
     server_unit.py run UNIT PID-FILE  becomes the service
     server_unit.py start UNIT         runs a unit of Type=oneshot to its end
 
@@ -19,19 +20,25 @@ def read(path):
         return None
 
 
-def text_of(unit):
-    """None if there is no such unit."""
+def files_of(unit):
+    """The unit's own file, and then its drop-ins. Empty if there is no such unit."""
     paths = [path for top in ("/etc", "/run") if os.path.exists(path := "%s/systemd/system/%s.service" % (top, unit))]
     drop_ins = "/etc/systemd/system/%s.service.d/" % unit
     if paths and os.path.isdir(drop_ins):
         paths += [drop_ins + name for name in sorted(os.listdir(drop_ins))]
-    return "\n".join("# %s\n%s" % (path, read(path)) for path in paths) or None
+    return paths
+
+
+def reload(unit):
+    with open(STATE + unit + ".drop-ins", "w", encoding="utf-8") as f:
+        f.write(" ".join('"%s"' % path if " " in path else path for path in files_of(unit)[1:]))
 
 
 def settings_of(unit):
     """The values of each setting. An empty one removes those before it."""
     settings = {}
-    for line in (text_of(unit) or "").replace("\\\n", " ").splitlines():
+    text = "\n".join(read(path).partition("[Service]\n")[2] for path in files_of(unit))
+    for line in text.replace("\\\n", " ").splitlines():
         name, has_value, value = line.partition("=")
         if has_value and not line.startswith("#"):
             settings[name] = settings.get(name, []) + [value.replace("%N", unit)] if value else []
@@ -94,9 +101,11 @@ def activity_of(unit):
 def show(unit):
     state, status = activity_of(unit)
     is_enabled = unit in (read("/etc/enabled") or "").split()
-    print("LoadState=" + ("loaded" if text_of(unit.removesuffix(".socket")) else "not-found"))
+    print("LoadState=" + ("loaded" if files_of(unit.removesuffix(".socket")) else "not-found"))
     print("ActiveState=%s\nSubState=\nJob=\nNRestarts=0\nStatusText=%s" % (state, status))
     print("UnitFileState=" + ("enabled" if is_enabled else "disabled"))
+    print("MainPID=%d" % int(read(STATE + unit + ".pid") or 0))
+    print("FragmentPath=%s\nDropInPaths=%s" % ("".join(files_of(unit)[:1]), read(STATE + unit + ".drop-ins") or ""))
     settings = settings_of(unit)
     print("User=" + "".join(settings.get("User", [])[-1:]))
 
@@ -109,9 +118,7 @@ def show_commands(unit):
 
 if __name__ == "__main__":
     verb, name, *rest = sys.argv[1:]
-    if verb == "cat":
-        print(text_of(name))
-    elif verb == "show":
+    if verb == "show":
         (show_commands if name == "copse-helper" else show)(name)
     else:
-        {"run": run, "start": start}[verb](name, *rest)
+        {"run": run, "start": start, "daemon-reload": reload}[verb](name, *rest)

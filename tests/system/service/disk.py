@@ -23,7 +23,7 @@ from system.durable.system_calls import needs_tracing
 COPSE = os.path.abspath(os.environ["COPSE"])
 SYSTEMCTL = """#!/bin/sh -e
 case $* in
-cat*) printf '[Service]\\nEnvironmentFile=-/etc/default/copse\\n' ;;
+show*FragmentPath*) echo FragmentPath=/etc/copse.service ;;
 show*copse-helper.service) echo "ExecStart={ path=$PROGRAM ; argv[]=$PROGRAM serve ; ignore_errors=no }" ;;
 show*) [ ! -e /etc/systemd/system/runs ] || echo ActiveState=active ;;
 'start copse-helper.service')
@@ -123,6 +123,7 @@ def main():
         for name in "bin", "etc", "run/systemd/system":
             (top / name).mkdir(parents=True)
         shutil.copy("/etc/ld.so.cache", top / "etc")
+        (top / "etc/copse.service").write_text("[Service]\nEnvironmentFile=-/etc/default/copse\n")
         (top / "bin/systemctl").write_text(SYSTEMCTL)
         (top / "bin/systemctl").chmod(0o755)
         os.environ.update(PATH="%s/bin:%s" % (top, os.environ["PATH"]), PROGRAM=COPSE)
