@@ -6,7 +6,9 @@
 #include "storage/disk/diskio.h"
 
 #include <errno.h>
+#include <glob.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define SERVICE  "copse.service"
@@ -89,13 +91,54 @@ static int sync_links(struct err *e)
     return rv == 0 ? diskio_system.list(NULL, UNIT_DIR, sync_wants, e) : rv;
 }
 
+static bool is_link(const char *path)
+{
+    struct stat st;
+
+    return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
+}
+
+/* Removes the links by which other units want this one. */
+static int remove_wants(const char *name, struct err *e)
+{
+    char *pattern = mem_printf(UNIT_DIR "/*.*/%s", name);
+    glob_t links = {0};
+    int found = glob(pattern, 0, NULL, &links);
+    int rv = found == 0 || found == GLOB_NOMATCH ? 0 : err_set(e, -EIO, "cannot list %s", pattern);
+
+    for (size_t i = 0; rv == 0 && i < links.gl_pathc; i++)
+        if (is_link(links.gl_pathv[i]))
+            rv = durable_file_remove(AT_FDCWD, links.gl_pathv[i], e);
+    globfree(&links);
+    mem_free(pattern);
+    return rv;
+}
+
+/* A unit that was enabled by its path is installed only by a link, which `systemctl disable` would
+ * remove too. If we put it back afterwards, an interruption could still lose it. */
+static int disable(const char *name, struct err *e)
+{
+    char *path = mem_printf(UNIT_DIR "/%s", name);
+    bool is_linked = is_link(path);
+
+    mem_free(path);
+    if (!is_linked)
+        return SYSTEMCTL(NULL, e, "disable", "--now", name);
+
+    int rv = remove_wants(name, e);
+
+    if (rv == 0)
+        rv = SYSTEMCTL(NULL, e, "daemon-reload");
+    return rv == 0 ? SYSTEMCTL(NULL, e, "stop", name) : rv;
+}
+
 static int disable_socket(struct err *e)
 {
     int rv = durable_file_make_directory(AT_FDCWD, NOTE_DIR, 0755, e);
 
     if (rv == 0 || rv == -EEXIST)
         rv = durable_file_replace(AT_FDCWD, SOCKET_NOTE, SPAN(""), 0600, e);
-    return rv == 0 ? SYSTEMCTL(NULL, e, "disable", "--now", SOCKET) : rv;
+    return rv == 0 ? disable(SOCKET, e) : rv;
 }
 
 int unit_disable(struct err *e)
@@ -106,7 +149,7 @@ int unit_disable(struct err *e)
     if (rv == 0 && (socket.is_enabled || socket.activity == UNIT_RUNNING))
         rv = disable_socket(e);
     if (rv == 0)
-        rv = SYSTEMCTL(NULL, e, "disable", "--now", SERVICE);
+        rv = disable(SERVICE, e);
     return rv == 0 ? sync_links(e) : rv;
 }
 
