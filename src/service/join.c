@@ -1,4 +1,5 @@
 /* service join: starts this host as the new member that a running cluster expects. */
+#include "base/clock.h"
 #include "service/commands.h"
 #include "service/variables.h"
 
@@ -7,6 +8,9 @@
 #include <stdio.h>
 
 #define CATCH_UP_LIMIT_S 600
+/* The time for a first election: for the members to connect, and for some split votes. */
+#define CONNECT_MS        5000
+#define ELECTION_TIMEOUTS 5
 
 struct joining {
     struct peers hosts;
@@ -121,6 +125,56 @@ static int check_listed_addresses(const struct joining *j, struct host *h)
     return rv;
 }
 
+static bool has_had_leader(const struct joining *j, const struct peers *asked)
+{
+    for (const struct join_answer *a = asked->answers; a < asked->answers + asked->n; a++)
+        if (a->remote.cluster_id == j->cluster->cluster_id && peers_count_started(&a->remote) > 0)
+            return true;
+    return false;
+}
+
+/* A member that joins has no vote in the first election, so it would wait for ever. */
+static int check_first_election(const struct joining *j, struct host *h)
+{
+    if (has_had_leader(j, &j->hosts))
+        return 0;
+
+    uint64_t end_ms =
+        clock_mono_ms() + CONNECT_MS + ELECTION_TIMEOUTS * (uint64_t)h->options.election_ms;
+    struct peers listed = {0};
+    int rv;
+
+    fprintf(stderr, "copse: %s: waiting for the cluster's first election\n", h->command);
+    peers_add_other_members(&listed, h, j->cluster);
+    while ((rv = peers_ask(&listed, h)) == 0 && !has_had_leader(j, &listed)) {
+        if (clock_mono_ms() >= end_ms) {
+            HOST_REFUSE(h, "the cluster has never had a leader, so nobody could send %s the data",
+                        h->options.name);
+            host_advise(h, "If you are restoring it, restore the same backup here too, with copse "
+                           "service restore.");
+            rv = host_advise(h,
+                             "A member can join once a majority of the %u members runs without it.",
+                             j->cluster->n);
+            break;
+        }
+        clock_sleep_ms(HOST_POLL_MS);
+    }
+    peers_fini(&listed);
+    return rv;
+}
+
+/* Hosts that were typed beside all present members are those that will join next. A later restore
+ * compares the setting join with the members of its backup, so they belong in it. */
+static void list_future_members(const struct joining *j, const struct host *h, struct peers *out)
+{
+    peers_add_members(out, j->cluster);
+    for (unsigned i = 0; i < out->n; i++)
+        if (!peers_is_own(h, out->urls[i]) && !peers_have(&j->hosts, out->urls[i]))
+            return;
+    for (unsigned i = 0; i < j->hosts.n; i++)
+        peers_add(out, j->hosts.urls[i]);
+}
+
 /* Whether the setting join names a host that has answered for the cluster. */
 static bool joins_already(const struct joining *j, const struct host *h)
 {
@@ -149,9 +203,11 @@ static int check(struct joining *j, struct host *h, const struct peers *given)
         rv = find_cluster(j, h);
     if (rv == 0)
         rv = check_listed_addresses(j, h);
+    if (rv == 0)
+        rv = check_first_election(j, h);
     if (rv != 0)
         return rv;
-    peers_add_members(&members, j->cluster);
+    list_future_members(j, h, &members);
     rv = variables_plan_join(h, &members, &j->line);
     return rv == ERR_STOPPED && joins_already(j, h) ? 0 : rv;
 }
@@ -184,7 +240,7 @@ static int join(struct joining *j, struct host *h)
     if (rv == 0)
         rv = host_start(h);
     if (rv == 0)
-        rv = peers_wait_until_started(h, 1, CATCH_UP_LIMIT_S);
+        rv = peers_wait_until_started(h, j->member_id, 1, CATCH_UP_LIMIT_S);
     if (rv == -ETIMEDOUT)
         return HOST_REFUSE(h, "%s has not caught up yet, but goes on by itself: see copse status",
                            h->options.name);

@@ -140,7 +140,7 @@ const struct command_member *peers_find_id(const struct remote_members *members,
     return NULL;
 }
 
-static unsigned count_started(const struct remote_members *members)
+unsigned peers_count_started(const struct remote_members *members)
 {
     unsigned n = 0;
 
@@ -150,18 +150,24 @@ static unsigned count_started(const struct remote_members *members)
 }
 
 /* Behind address translation, a host may not reach itself at the URL that it advertises. */
-int peers_wait_until_started(struct host *h, unsigned n_members, unsigned limit_s)
+int peers_ask_self(struct host *h, struct join_answer *out)
 {
     const struct span urls[] = {h->options.advertise_peer.text[0], h->options.listen_peer.text[0]};
     const struct founder self = {.n_peer_urls = CP_COUNT(urls), .peer_urls = urls};
+
+    return ask(h, &self, 1, out);
+}
+
+int peers_wait_until_started(struct host *h, uint64_t own_id, unsigned n_members, unsigned limit_s)
+{
     struct join_answer *answer = mem_zalloc(sizeof(*answer));
     uint64_t end_ms = clock_mono_ms() + limit_s * UINT64_C(1000);
     int rv;
 
-    while ((rv = ask(h, &self, 1, answer)) == 0) {
-        const struct command_member *own = peers_find_own(&answer->remote, h);
-        bool has_started =
-            own != NULL && own->n_client_urls > 0 && count_started(&answer->remote) >= n_members;
+    while ((rv = peers_ask_self(h, answer)) == 0) {
+        const struct command_member *own = peers_find_id(&answer->remote, own_id);
+        bool has_started = own != NULL && own->n_client_urls > 0 &&
+                           peers_count_started(&answer->remote) >= n_members;
 
         remote_members_fini(&answer->remote);
         if (has_started)

@@ -41,6 +41,12 @@ const struct command_member *peers_find_own(const struct remote_members *members
                                             const struct host *h);
 /* Returns NULL if there is no such member. */
 const struct command_member *peers_find_id(const struct remote_members *members, uint64_t id);
+/* Returns how many members have told the cluster of their start, for which they need a leader. */
+unsigned peers_count_started(const struct remote_members *members);
+/* Asks the server at this member's own address. OUT->remote needs remote_members_fini. */
+int peers_ask_self(struct host *h, struct join_answer *out) CP_MUST_CHECK;
 /* After host_start: waits until the server knows that N_MEMBERS have told the cluster of their
- * start, itself among them. It then has a leader and all data. -ETIMEDOUT after LIMIT_S. */
-int peers_wait_until_started(struct host *h, unsigned n_members, unsigned limit_s) CP_MUST_CHECK;
+ * start, itself among them. It then has a leader and all data. It is found by OWN_ID, because a
+ * removed member may have had its URL. -ETIMEDOUT after LIMIT_S. */
+int peers_wait_until_started(struct host *h, uint64_t own_id, unsigned n_members,
+                             unsigned limit_s) CP_MUST_CHECK;

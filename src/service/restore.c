@@ -238,7 +238,7 @@ static int wait_for_leader(const struct restoring *r, struct host *h)
         return 0;
     }
 
-    int rv = peers_wait_until_started(h, 1, LEADER_LIMIT_S);
+    int rv = peers_wait_until_started(h, r->self->id, 1, LEADER_LIMIT_S);
 
     if (rv == -ETIMEDOUT)
         return HOST_REFUSE(h,
@@ -246,7 +246,7 @@ static int wait_for_leader(const struct restoring *r, struct host *h)
                            "status",
                            h->options.name);
     if (rv == 0)
-        rv = peers_wait_until_started(h, r->n_restored, OTHERS_LIMIT_S);
+        rv = peers_wait_until_started(h, r->self->id, r->n_restored, OTHERS_LIMIT_S);
     if (rv == -ETIMEDOUT)
         return HOST_REFUSE(h, "the cluster takes writes, but a member that runs is not part of it. "
                               "Do all members have the same backup? See copse status");
