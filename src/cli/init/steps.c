@@ -6,6 +6,8 @@
 #define VARIABLES "/etc/default/copse"
 #define DATA      "/var/lib/copse"
 #define JOIN_MAX  16 /* as many members as --join takes */
+/* Keeps a host without data from founding a cluster. */
+#define NEVER_FOUND "echo COPSE_INITIAL_CLUSTER_STATE=existing >>" VARIABLES
 /* Keeps the file $f of a host as $f.old, and prints it. */
 #define KEEP_FILE "[ ! -e $f ] || { cp -p --backup=numbered $f $f.old; cat $f; }"
 
@@ -200,6 +202,7 @@ static void give_settings(const struct steps *s, const struct planned_member *m)
                 "(NAME|ADDRESS|FORCE|.*(PEER|CLIENT)_URLS)/d' " VARIABLES);
     }
     copy_files(s, m);
+    on_host(s, m, NEVER_FOUND);
     on_host(s, m, "copse service show");
 }
 
@@ -333,11 +336,12 @@ static void continue_alone(const struct steps *s)
 
     if (change_is_new_address(s->change, m))
         give_settings(s, m);
-    buf_printf(
-        s->out,
-        "\nAll members must be stopped and disabled, as \"The majority is lost\" in "
-        "repair.md says.\nThen let %s continue alone. The writes that it lacks are lost:\n\n",
-        m->name);
+    buf_printf(s->out,
+               "\nAll members must be stopped and disabled, those without data first, as \"The "
+               "majority is lost\" in repair.md says.\n"
+               "Do not go on if %s has lost its disk, whatever it shows.\n"
+               "Then let it continue alone. The writes that it lacks are lost:\n\n",
+               m->name);
     if (!change_is_new_address(s->change, m) && is_service(s, m))
         buf_printf(s->out,
                    "  # %s keeps its files. If they have an old address, follow \"Copy a "
@@ -393,10 +397,7 @@ static void forbid_second_founding(const struct steps *s, const struct planned_m
     if (!is_service(s, m))
         return;
     ask(s, m);
-    buf_printf(s->out,
-               " ls --quorum / && ssh -n %s 'echo COPSE_INITIAL_CLUSTER_STATE=existing >>" VARIABLES
-               "'\n",
-               m->at.host);
+    buf_printf(s->out, " ls --quorum / && ssh -n %s '" NEVER_FOUND "'\n", m->at.host);
 }
 
 static void create_cluster(const struct steps *s)
