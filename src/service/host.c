@@ -2,12 +2,15 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/proto/peer_url.h"
+#include "base/shell_word.h"
 #include "service/old_data.h"
 #include "service/systemctl.h"
 #include "service/unit_text.h"
 #include "storage/disk/datadir.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -30,6 +33,23 @@ int host_advise(struct host *h, const char *format, ...)
     buf_printf(&h->advice, "%s\n", (char *)mem_require(length >= 0 ? line : NULL));
     mem_free(line);
     return h->err.code;
+}
+
+void host_add_client(struct buf *out, struct span endpoints)
+{
+    buf_lit(out, "  copse --no-sync --endpoints ");
+    shell_word(out, endpoints);
+}
+
+/* On another host, a loopback URL would reach another server. */
+int host_advise_rescue(struct host *h)
+{
+    const char *urls = h->options.advertise_client_urls;
+
+    host_advise(h, "First save them with copse backup, %s:",
+                peer_url_is_loopback(urls) ? "on this host" : "on your computer");
+    host_add_client(&h->advice, span_of(urls));
+    return host_advise(h, " backup rescue.jsonl");
 }
 
 int host_point_to_manual(struct host *h)
@@ -158,11 +178,44 @@ static int check_stopped(struct host *h)
     (void)gethostname(name, sizeof(name) - 1);
     HOST_REFUSE(h, "the member %s runs on this host, %s", h->options.name, name);
     host_advise(h, "If you have typed this command before, it is done: see copse status.");
-    if (h->data.state != DATA_INTACT)
-        host_advise(h,
-                    "%s has no intact data, so a stop may lose keys. Save them with copse backup.",
-                    h->data_dir);
-    return host_advise(h, "If this is the right host, first run: copse service disable");
+    if (h->data.state != DATA_INTACT) {
+        host_advise(h, "%s has no intact data, so a stop may lose keys.", h->data_dir);
+        host_advise_rescue(h);
+    }
+    return host_advise(h, "If this is the right host, stop the server with: copse service disable");
+}
+
+/* A chown would lock out any other owner than root, such as etcd. */
+static int refuse_owner(struct host *h, const char *member, uid_t owner)
+{
+    HOST_REFUSE(h, "%s belongs to %s, so the user of copse.service can neither use nor move it",
+                member, owner == 0 ? "root" : "another user");
+    if (owner != 0)
+        return host_advise(h, "Is that the right directory? See copse service show.");
+    host_advise(h, "Give it to that user, and then type this command again:");
+    buf_printf(&h->advice, "  chown -hR %u:%u ", h->user.uid, h->user.gid);
+    shell_word(&h->advice, span_of(member));
+    if (h->wal_dir != NULL) {
+        buf_char(&h->advice, ' ');
+        shell_word(&h->advice, span_of(h->wal_dir));
+    }
+    buf_char(&h->advice, '\n');
+    return h->err.code;
+}
+
+/* `copse restore` leaves such data if root runs it. */
+static int check_owner(struct host *h)
+{
+    char *member = datadir_join(h->data_dir, "member");
+    struct stat st;
+    int rv = service_user_enter(&h->user, &h->err);
+
+    if (rv == 0 && lstat(member, &st) == 0 && S_ISDIR(st.st_mode) && st.st_uid != h->user.uid &&
+        faccessat(AT_FDCWD, member, R_OK | W_OK | X_OK, AT_EACCESS) != 0 && errno == EACCES)
+        rv = refuse_owner(h, member, st.st_uid);
+    service_user_leave(&h->user);
+    mem_free(member);
+    return rv;
 }
 
 int host_read_stopped(struct host *h)
@@ -173,7 +226,9 @@ int host_read_stopped(struct host *h)
         rv = host_read_data(h);
     if (rv == 0) /* reading may have taken a while */
         rv = unit_look(&h->unit, &h->err);
-    return rv == 0 ? check_stopped(h) : rv;
+    if (rv == 0)
+        rv = check_stopped(h);
+    return rv == 0 ? check_owner(h) : rv;
 }
 
 int host_check_startable(struct host *h)

@@ -33,6 +33,10 @@ struct host {
 #define HOST_REFUSE(h, ...) err_set(&(h)->err, ERR_FOREIGN, __VA_ARGS__)
 /* Adds a line below the error, and returns the code of that error. */
 int host_advise(struct host *h, const char *format, ...) CP_PRINTF(2, 3);
+/* Appends the start of a client command that reaches only ENDPOINTS, whatever the shell has set. */
+void host_add_client(struct buf *out, struct span endpoints);
+/* Adds how to save the keys that the running server has in memory. */
+int host_advise_rescue(struct host *h);
 /* Adds where the manual has the steps for a host on which these commands cannot work. */
 int host_point_to_manual(struct host *h);
 
@@ -45,7 +49,7 @@ int host_read_options(struct host *h, const struct helper_result *process, const
 /* Fills in h->data. Missing or damaged data is no failure. */
 int host_read_data(struct host *h) CP_MUST_CHECK;
 /* Reads the settings and the data, and refuses unless the server is stopped. That catches the wrong
- * host, and a command that is typed twice. */
+ * host, and a command that is typed twice. Also refuses data that is shut to the service's user. */
 int host_read_stopped(struct host *h) CP_MUST_CHECK;
 /* Refuses settings with which a member could not start. */
 int host_check_startable(struct host *h) CP_MUST_CHECK;

@@ -5,6 +5,7 @@
 #include "cluster/recovery/log_entries.h"
 #include "cluster/state/known_members.h"
 #include "storage/disk/datadir.h"
+#include "storage/disk/founding_id.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -108,6 +109,8 @@ void member_data_read(struct member_data *d, const char *data_dir, const char *c
     }
     if (rv != 0)
         d->state = DATA_DAMAGED;
+    if (d->state == DATA_INTACT)
+        d->founding_id = founding_id_read(data_dir);
     d->is_in_use = holder != 0;
     datadir_close(&dir);
     mem_free(member);

@@ -17,6 +17,7 @@ struct member_data {
     bool is_in_use; /* a process has its lock */
     /* The rest is zero unless the data is intact, but a log without any entry has its two ids. */
     uint64_t member_id, last_term, last_index;
+    uint64_t founding_id;          /* or 0. Terms and indexes compare only within one founding */
     struct remote_members members; /* as of the last entry, committed or not */
     struct member_table table;     /* which `members` points into */
 };

@@ -1,7 +1,8 @@
 /* The subcommands that start no server: show, disable and set-aside. */
+#include "base/mem.h"
 #include "server/serve/options_show.h"
 #include "service/commands.h"
-#include "service/host.h"
+#include "service/peers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,6 +11,10 @@ static void print_last_write(const struct host *h)
 {
     const char *name = h->options.name;
 
+    if (h->data.founding_id != 0)
+        printf("%s has the founding id %016" PRIx64 "\n", name, h->data.founding_id);
+    else if (h->data.state == DATA_INTACT)
+        printf("%s has no founding id\n", name);
     if (h->data.state == DATA_NONE)
         printf("%s has no data\n", name);
     else if (h->data.state == DATA_DAMAGED)
@@ -43,9 +48,38 @@ int service_show(struct host *h, const struct opts *o CP_UNUSED)
     return rv;
 }
 
-/* It must work whatever the settings are, so it reads them afterwards. */
+/* A member that was only announced has no copy of the data. */
+static bool is_only_member(struct host *h)
+{
+    struct join_answer *answer = mem_zalloc(sizeof(*answer));
+    bool is_alone = peers_ask_self(h, answer) == 0 && peers_count_started(&answer->remote) == 1;
+
+    remote_members_fini(&answer->remote);
+    mem_free(answer);
+    return is_alone;
+}
+
+static int refuse_to_lose_keys(struct host *h)
+{
+    HOST_REFUSE(h,
+                "%s is the only member and has lost files in %s, so its memory has the only copy "
+                "of the keys",
+                h->options.name, h->data_dir);
+    host_advise_rescue(h);
+    return host_advise(h, "Only when that has printed \"verified\", stop the server here:\n"
+                          "  systemctl stop copse\nNothing was changed.");
+}
+
+/* It must work whatever the settings are, and on a member that is to be replaced. So it refuses
+ * only what is known to lose the keys, and usually reads the settings after the stop. */
 int service_disable(struct host *h, const struct opts *o CP_UNUSED)
 {
+    bool is_suspect = h->unit.activity == UNIT_RUNNING && unit_may_lack_files(&h->unit);
+    bool has_settings = is_suspect && host_read_settings(h) == 0;
+
+    if (has_settings && is_only_member(h) && host_read_data(h) == 0 && h->data.state != DATA_INTACT)
+        return refuse_to_lose_keys(h);
+
     int rv = host_begin_changes(h);
 
     if (rv != 0)
@@ -54,7 +88,9 @@ int service_disable(struct host *h, const struct opts *o CP_UNUSED)
            "%s\n",
            unit_names());
     host_end_changes();
-    if (host_read_settings(h) == 0 && host_read_data(h) == 0)
+    if (!is_suspect)
+        has_settings = host_read_settings(h) == 0;
+    if (has_settings && host_read_data(h) == 0)
         print_last_write(h);
     else
         fprintf(stderr, "Warning: its last write is unknown: %s\n%s", h->err.text,

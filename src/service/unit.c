@@ -2,11 +2,14 @@
 
 #include "base/durable_file.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "service/systemctl.h"
 #include "storage/disk/diskio.h"
 
 #include <errno.h>
 #include <glob.h>
+#include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -36,15 +39,17 @@ static enum unit_activity activity_of(const struct buf *shown)
 static int look_at(const char *name, struct unit *u, struct err *e)
 {
     struct buf shown = {0};
-    int rv =
-        SYSTEMCTL(&shown, e, "show", "-p",
-                  "LoadState,ActiveState,SubState,Job,UnitFileState,NRestarts,StatusText", name);
+    int rv = SYSTEMCTL(
+        &shown, e, "show", "-p",
+        "LoadState,ActiveState,SubState,Job,UnitFileState,NRestarts,MainPID,StatusText", name);
     struct span status = systemctl_property(&shown, "StatusText");
 
     *u = (struct unit){
         .activity = activity_of(&shown),
         .is_enabled = span_starts(systemctl_property(&shown, "UnitFileState"), SPAN("enabled")),
         .has_restarted = !systemctl_property_is(&shown, "NRestarts", "0")};
+    if (!num_u64(systemctl_property(&shown, "MainPID"), &u->pid))
+        u->pid = 0;
     snprintf(u->status, sizeof(u->status), "%.*s", (int)status.len, status.ptr);
     if (rv == 0 && systemctl_property_is(&shown, "LoadState", "masked"))
         rv = err_set(e, ERR_FOREIGN,
@@ -67,6 +72,26 @@ static int look_at_socket(struct unit *u, struct err *e)
 int unit_look(struct unit *u, struct err *e)
 {
     return look_at(SERVICE, u, e);
+}
+
+static int stop_at_deleted(void *descriptors, const char *name)
+{
+    char *path = mem_printf("%s/%s", (const char *)descriptors, name), target[PATH_MAX];
+    ssize_t length = readlink(path, target, sizeof(target));
+
+    mem_free(path);
+    return length > 0 && span_contains(span_make(target, (size_t)length), SPAN(" (deleted)"));
+}
+
+/* An open file shows its deletion at once. The server misses the older ones only after a moment,
+ * and then names its log in the status. */
+bool unit_may_lack_files(const struct unit *u)
+{
+    char *descriptors = mem_printf("/proc/%" PRIu64 "/fd", u->pid);
+    bool holds_deleted = diskio_system.list(NULL, descriptors, stop_at_deleted, descriptors) > 0;
+
+    mem_free(descriptors);
+    return holds_deleted || strstr(u->status, "write-ahead log") != NULL;
 }
 
 static int sync_wants(void *e, const char *name)

@@ -4,6 +4,8 @@
 
 #include "base/err.h"
 
+#include <stdint.h>
+
 #define UNIT_STATUS_BYTES 320
 
 enum unit_activity {
@@ -17,11 +19,15 @@ struct unit {
     enum unit_activity activity;
     bool is_enabled;                /* it starts at boot, or when a client connects */
     bool has_restarted;             /* after a failure */
+    uint64_t pid;                   /* of the server, or 0 */
     char status[UNIT_STATUS_BYTES]; /* what the server has last told systemd */
 };
 
 /* ERR_NOT_FOUND if the unit is not installed. */
 int unit_look(struct unit *u, struct err *e) CP_MUST_CHECK;
+/* Whether the running server shows a sign that files were deleted under it. A full disk or a
+ * rotated log looks the same. This touches none of its disks, which may hang. */
+bool unit_may_lack_files(const struct unit *u);
 /* Stops the server, also for the next boot. Notes on disk if the socket was in use. */
 int unit_disable(struct err *e) CP_MUST_CHECK;
 /* Returns the units that unit_enable would enable, as words for systemctl. */
