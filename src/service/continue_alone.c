@@ -1,5 +1,6 @@
 /* service continue-alone: removes all other members from this member's data, and starts it. */
 #include "base/proto/peer_url.h"
+#include "base/shell_word.h"
 #include "base/text_quote.h"
 #include "server/serve/force_flag.h"
 #include "service/commands.h"
@@ -72,10 +73,17 @@ static int check_others_stopped(struct continuing *c, struct host *h)
         if (a->rv != 0)
             return peers_refuse_unclear(&c->others, i, h);
         HOST_REFUSE(h, "a server runs at %.*s", (int)a->from.len, a->from.ptr);
+        if (a->remote.cluster_id != h->data.members.cluster_id)
+            return host_advise(h,
+                               "It belongs to another cluster, so check that address. Only if that "
+                               "host is one of the lost members, run there: copse service disable");
+        /* Hosts that have lost their disks may have founded an empty cluster with the same id. */
         if (a->remote.n == 1)
-            host_advise(h, "If it has continued alone, let %s join it.", h->options.name);
+            host_advise(h, "If it has continued alone and has your keys, let %s join it.",
+                        h->options.name);
         else
-            host_advise(h, "If a majority still runs, replace the lost members instead.");
+            host_advise(
+                h, "If a majority still runs and has your keys, replace the lost members instead.");
         return host_advise(h, "Otherwise first run there: copse service disable");
     }
     return rv;
@@ -180,16 +188,24 @@ static void print_next_steps(const struct host *h)
     const struct options *o = &h->options;
     const struct command_member *self = find_self(h);
     bool has_moved = host_has_address(h) && peers_find_own(&h->data.members, h) != self;
-    struct span url = own_url(h);
+    struct buf text = {0};
 
-    printf("%s is now the only member, and takes writes.\n", o->name);
-    if (has_moved)
-        printf("The cluster still has its old address. Next, run on your computer:\n"
-               "  copse --no-sync --endpoints %s member update %s %s\n",
-               o->advertise_client_urls, o->name, o->initial_advertise_peer_urls);
-    printf("%s add the other hosts, one at a time. Announce each with copse member add, and run "
-           "there:\n  copse service join %.*s\n",
-           has_moved ? "Then" : "Next,", (int)url.len, url.ptr);
+    buf_printf(&text, "%s is now the only member, and takes writes.\n", o->name);
+    if (has_moved) {
+        buf_lit(&text, "The cluster still has its old address. Next, run on your computer:\n");
+        host_add_client(&text, span_of(o->advertise_client_urls));
+        buf_printf(&text, " member update %" PRIx64 " ", self->id);
+        shell_word(&text, span_of(o->initial_advertise_peer_urls));
+        buf_char(&text, '\n');
+    }
+    buf_printf(
+        &text,
+        "%s add the other hosts, one at a time. Announce each with copse member add, and run "
+        "there:\n  copse service join ",
+        has_moved ? "Then" : "Next,");
+    shell_word(&text, own_url(h));
+    puts(buf_cstr(&text));
+    buf_fini(&text);
 }
 
 int service_continue_alone(struct host *h, const struct opts *o)

@@ -1,5 +1,8 @@
 /* service join: starts this host as the new member that a running cluster expects. */
 #include "base/clock.h"
+#include "base/mem.h"
+#include "base/proto/peer_url.h"
+#include "base/shell_word.h"
 #include "service/commands.h"
 #include "service/variables.h"
 
@@ -19,20 +22,86 @@ struct joining {
     struct buf line; /* for the file of variables */
 };
 
-/* The advice has the id, because the name in the settings may be that of another member. */
-static int refuse_started(struct host *h, struct span url, uint64_t id)
+/* Appends the client URLs of the other members, but none that means another server on each host. */
+static void list_endpoints(const struct host *h, const struct remote_members *cluster,
+                           struct buf *out)
+{
+    const struct command_member *own = peers_find_own(cluster, h);
+
+    for (const struct command_member *m = cluster->m; m < cluster->m + cluster->n; m++) {
+        for (unsigned i = 0; m != own && i < m->n_client_urls; i++) {
+            char *url = mem_printf("%.*s", (int)m->client_urls[i].len, m->client_urls[i].ptr);
+
+            if (!peer_url_is_loopback(url) && !span_contains(span_of(url), SPAN("//0.0.0.0:")))
+                buf_printf(out, "%s%s", out->len > 0 ? "," : "", url);
+            mem_free(url);
+        }
+    }
+}
+
+/* Adds `copse member VERB WHO URLS` for that cluster. URLS may be empty. */
+static int advise_change(struct host *h, const struct remote_members *cluster, const char *verb,
+                         const char *who, struct span urls)
+{
+    struct buf endpoints = {0};
+
+    list_endpoints(h, cluster, &endpoints);
+    if (endpoints.len == 0) /* this is refused until the user fills it in */
+        buf_lit(&endpoints, "http://HOST:PORT");
+    host_add_client(&h->advice, buf_as_span(&endpoints));
+    buf_printf(&h->advice, " member %s ", verb);
+    shell_word(&h->advice, span_of(who));
+    if (urls.len > 0) {
+        buf_char(&h->advice, ' ');
+        shell_word(&h->advice, urls);
+    }
+    buf_char(&h->advice, '\n');
+    buf_fini(&endpoints);
+    return h->err.code;
+}
+
+/* The name in the settings may be that of another member. */
+static int advise_change_by_id(struct host *h, const struct remote_members *cluster,
+                               const char *verb, uint64_t id, struct span urls)
+{
+    char *who = mem_printf("%" PRIx64, id);
+    int rv = advise_change(h, cluster, verb, who, urls);
+
+    mem_free(who);
+    return rv;
+}
+
+/* Our own server is stopped, so one that responds at our URL runs on another host. */
+static bool is_address_taken(struct host *h)
+{
+    struct peers own = {0};
+
+    peers_add(&own, h->options.advertise_peer.text[0]);
+
+    bool is_taken = peers_ask(&own, h) == 0 && own.answers[0].rv == 0;
+
+    peers_fini(&own);
+    return is_taken;
+}
+
+static int refuse_started(struct host *h, const struct remote_answer *said, uint64_t id)
 {
     struct span own = h->options.advertise_peer.text[0];
 
-    HOST_REFUSE(h, "the cluster at %.*s still counts this host as a member with data", (int)url.len,
-                url.ptr);
-    if (h->data.state == DATA_INTACT)
+    if (is_address_taken(h)) {
+        HOST_REFUSE(h, "the settings of this host say %.*s, but another server runs there",
+                    (int)own.len, own.ptr);
+        return host_advise_address(h);
+    }
+    HOST_REFUSE(h, "the cluster at %.*s still counts this host as a member with data",
+                (int)said->from.len, said->from.ptr);
+    if (h->data.state == DATA_INTACT && h->data.member_id == id)
         host_advise(h, "If its data can be trusted, start it: systemctl enable --now %s",
                     unit_names());
-    return host_advise(h,
-                       "To replace it, first run on your computer: copse member remove %" PRIx64
-                       " && copse member add %s %.*s",
-                       id, h->options.name, (int)own.len, own.ptr);
+    host_advise(
+        h, "To replace it, check that the others have your keys, and then run on your computer:");
+    advise_change_by_id(h, said->remote, "remove", id, SPAN(""));
+    return advise_change(h, said->remote, "add", h->options.name, own);
 }
 
 /* `member add` takes only one URL, so a member with several needs `member update` afterwards. */
@@ -46,18 +115,17 @@ static int refuse_unknown(struct host *h, const struct remote_members *cluster)
             continue;
         HOST_REFUSE(h, "the cluster expects %.*s, but the settings of this host say %s",
                     (int)m->peer_urls[0].len, m->peer_urls[0].ptr, own);
-        if (peers_is_own(h, m->peer_urls[0]))
-            return host_advise(h,
-                               "If the settings are right, first run on your computer: copse "
-                               "member update %" PRIx64 " %s",
-                               m->id, own);
+        if (peers_is_own(h, m->peer_urls[0])) {
+            host_advise(h, "If the settings are right, first run on your computer:");
+            return advise_change_by_id(h, cluster, "update", m->id, span_of(own));
+        }
         return host_advise(h,
                            "Is this the right host? Compare with copse service show, and correct "
                            "the settings or undo the addition.");
     }
     HOST_REFUSE(h, "the cluster does not expect %s", own);
-    return host_advise(h, "First run on your computer: copse member add %s %.*s", h->options.name,
-                       (int)first.len, first.ptr);
+    host_advise(h, "If this is the right host, first run on your computer:");
+    return advise_change(h, cluster, "add", h->options.name, first);
 }
 
 static int refuse_without_answer(struct host *h, const struct peers *hosts)
@@ -91,7 +159,7 @@ static int find_cluster(struct joining *j, struct host *h)
         const struct command_member *own = peers_find_own(said[i].remote, h);
 
         if (own != NULL && own->n_client_urls > 0 && (first < 0 || own->id == j->member_id))
-            return refuse_started(h, said[i].from, own->id);
+            return refuse_started(h, &said[i], own->id);
     }
     if (first == ERR_NOT_FOUND)
         return refuse_unknown(h, said[0].remote);

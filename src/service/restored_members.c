@@ -1,6 +1,6 @@
 #include "service/restored_members.h"
 
-#include "client/program/shell.h"
+#include "base/shell_word.h"
 #include "server/serve/bootstrap.h"
 #include "service/peers.h"
 
@@ -202,10 +202,17 @@ static int find_self(struct host *h, const struct initial_cluster *all, struct b
     }
     HOST_REFUSE(h, "this member, %s=%s, is not among %s", o->name, o->initial_advertise_peer_urls,
                 buf_cstr(list));
-    return host_advise(h,
-                       "If this is the right host and backup, give all present members, the same "
-                       "on each host:\n  --initial-cluster %s=%s%s",
-                       o->name, o->initial_advertise_peer_urls, all->n > 1 ? ",..." : "");
+
+    struct buf present = {0};
+
+    bootstrap_alone(o, &present);
+    if (all->n > 1)
+        buf_lit(&present, ",...");
+    advise_list(
+        h, "If this is the right host and backup, give all present members, the same on each host",
+        &present);
+    buf_fini(&present);
+    return h->err.code;
 }
 
 int restored_members_choose(struct host *h, const char *given, const struct remote_members *saved,
