@@ -15,6 +15,7 @@ import tempfile
 from lib import forks
 from lib.harness import Skipped, needs, run
 from lib.member import environment
+from lib.positions import with_odd_one
 
 
 def init(top, *words, status=0):
@@ -231,6 +232,25 @@ def test_a_new_member_gets_the_settings_that_the_others_share(top):
         file = pathlib.Path(top, "p", member, "copse.yaml")
         file.write_text(re.sub(r"auth-root-hash:.*", "", file.read_text("utf-8-sig")), "ascii")
     assert "auth-root-hash:" not in added("d", "--add", "d=l")[1]
+
+
+def test_a_setting_is_shared_only_if_all_three_members_have_it(top):
+    odd = "max-memory: 2G\nlog-level: debug\ncert-file: own.pem\nkey-file: key.pem\n"
+    usual = "max-memory: 1G\ncors: one\ncert-file: cert.pem\nkey-file: own.pem\n"
+    for number, edits in enumerate(with_odd_one(odd, usual, usual)):
+        directory = "p%d" % number
+        init(top, directory, "a=h", "b=i", "c=j")
+        for member, lines in zip("abc", edits):
+            file = pathlib.Path(top, directory, member, "copse.yaml")
+            file.write_text(file.read_text("ascii").replace("cert-file: cert.pem\nkey-file: key.pem\n", lines) +
+                            "crl-file: /etc/a.crl\ndata-dir: /srv/copse\n", "ascii")
+        # On the host of any other member, the new one needs a directory of its own.
+        said = init(top, directory, "--add", "d=%s:4379" % "hij"[number]).stdout
+        taken, differing = (sorted(names.split(", ")) for names in re.findall(r"^(?:d gets|Other members).*: (.*)", said, re.M))
+        assert taken == ["crl-file"] and differing == ["cert-file", "cors", "data-dir", "key-file", "log-level", "max-memory"]
+        written = dict(re.findall(r"^([\w-]+): (.*)", contents(top)[directory + "/d/copse.yaml"], re.M))
+        assert {name: written[name] for name in taken + differing if name in written} == {
+            "crl-file": "/etc/a.crl", "cert-file": "cert.pem", "key-file": "key.pem"}
 
 
 def test_a_new_member_gets_nothing_that_belongs_to_the_only_other(top):

@@ -19,10 +19,12 @@ HOSTS = {"10.0.0.1": "10.0.0.1", "10.0.0.2": "10.0.0.2", "db3.example.com": "10.
 
 def test_the_example_works_as_typed(lan):
     page = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "operate.md").read_text(encoding="utf-8")
-    init, copy, status = (" ".join(step.blocks[0].command.split()) for step in procedures_of(page)["set-up"])
+    init, copy, status, _ = (" ".join(step.blocks[0].command.split()) for step in procedures_of(page)["set-up"])
     printed = lan.must(init.replace("10.0.0.3", "db3.example.com"))  # the page allows a host name too
     starts = re.findall(r"^  (ssh .*)", printed, re.M)
     assert len(starts) == 3 and starts[0] == copy and status in printed, printed
+    protections = [". prod/admin/env; " + line for line in re.findall(r"^  (.*STATE=existing.*)", printed, re.M)]
+    assert len(protections) == 3 and lan.sh(protections[0]).returncode != 0  # too early, it would keep m1 from founding the cluster
     tls = ssl.create_default_context(cafile=lan.top / "prod" / "ca.pem")
     with contextlib.ExitStack() as guests:
         for host, start in zip(HOSTS, starts):
@@ -32,6 +34,9 @@ def test_the_example_works_as_typed(lan):
             guest.has_tried()
         wait_for(lambda: lan.sh(status).stdout.startswith("3 of 3 members up"), "not all are up", pause_s=0.2)
         wait_for(lambda: lan.sh(". prod/admin/env && copse set /a 1 && copse ls").stdout == "1\n/a\n", "root cannot write", pause_s=0.2)
+    for host, line in zip(HOSTS, protections):
+        wait_for(lambda line=line: lan.sh(line).returncode == 0, line, pause_s=0.2)
+        assert lan.must("ssh %s cat /etc/default/copse" % host) == "COPSE_INITIAL_CLUSTER_STATE=existing\n"
     for host in HOSTS:
         assert lan.sh("ssh %s systemctl stop copse" % host).returncode == 0, lan.machines[host].log("copse")
 

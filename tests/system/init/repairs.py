@@ -70,7 +70,7 @@ def type_step(lan, step, m2=2):
             if host:
                 command = "ssh %s %s" % (host, shlex.quote(HOST_SHELL + command))
             command = recast(command, 2, m2)
-            if block.waits or "copse ls" in command:  # has_worked does not wait for a leader
+            if block.waits or "copse ls" in command:
                 wait_for(lambda c=command: has_worked(as_root(lan, c)), command, pause_s=0.2)
             else:
                 done = as_root(lan, command)
@@ -106,7 +106,7 @@ def old_manual(lan):
 
 def has_worked(done):
     """An even number of members, or a busy machine, gives the exit status 5 too."""
-    return done.returncode == 0 or re.match(r"(\d) of \1 members up", done.stdout)
+    return done.returncode == 0 or re.match(r"(\d) of \1 members up; (?!no leader)", done.stdout)
 
 
 def set_up(lan):
@@ -115,6 +115,17 @@ def set_up(lan):
     lan.must("rm -rf prod")
     type_steps(lan, "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3")
     wait_for(lambda: as_root(lan, "copse set /a 1").returncode == 0, "no write", pause_s=0.2)
+
+
+def test_hosts_that_lose_their_disks_found_no_cluster(lan):
+    set_up(lan)
+    for host in HOSTS:
+        lan.must("ssh %s systemctl stop copse" % host)
+    for host in HOSTS[1:]:
+        lan.must("ssh %s 'rm -r /var/lib/copse/member /var/lib/units/copse.log; systemctl start copse'" % host)
+    for host in HOSTS[1:]:
+        wait_for(lambda host=host: re.search("bootstrap.waiting|server.serving", lan.machines[host].log("copse")), "no start")
+        assert lan.must("ssh %s copse service disable" % host).endswith("has no data\n")
 
 
 def test_the_old_repairs_and_the_new_ones_follow_each_other(lan):

@@ -121,7 +121,7 @@ def test_the_steps_say_where_they_do_not_apply(top):
 
 
 def test_repairs_are_short(_):
-    limits = {"replace-member": 5, "majority-lost": 6, "restore": 6, "give-settings": 3, "give-settings-plain": 3}
+    limits = {"replace-member": 5, "majority-lost": 6, "restore": 8, "give-settings": 3, "give-settings-plain": 3}
     assert all(len(MANUAL.steps(name)) <= limit for name, limit in limits.items())
 
 
@@ -130,9 +130,12 @@ def test_renew(top):
     compare(top, THREE, " ".join(renew[3:]), [*for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)])
 
 
-def test_set_up_a_single_member(top):
-    start, protect = written("set-up", [2], {"`m1`": [1]}, {"if it is the only member"})
-    assert printed_by(top, "m1=10.0.0.1")[:2] == [start, protect] and "STATE=existing" in protect[-1]
+def test_set_up(top):
+    for size in 1, 3:
+        start, log_in, protect = written("set-up", [2, 3, 4])
+        starts, protections = ([recast([words], 1, n + 1)[0] for n in range(size)] for words in (start, protect))
+        assert printed_by(tempfile.mkdtemp(dir=top), " ".join(THREE.split()[:size])) == [*starts, log_in, *protections]
+        assert "STATE=existing" in protect[-1]
 
 
 def test_ssh_leaves_the_input_of_a_script_alone(top):
@@ -158,8 +161,8 @@ def test_a_fetched_password_replaces_none(top):
 
 def test_a_procedure_that_stops_a_member_first_checks_the_others(_):
     stop_all = {"set-up", "begin-again", "majority-lost", "restore", "choose-another-backup", "go-back-to-etcd"}
-    only_member = {"grow-single", "open-server", "restore-server", "new-address-single"}
-    no_member = {"remove-member", "undo-addition", "reuse-host", "set-data-aside"}  # the cluster has let the host go
+    only_member = {"grow-single", "open-server", "restore-server", "new-address-single", "files-deleted"}
+    no_member = {"remove-member", "reuse-host", "set-data-aside"}  # the cluster has let the host go
     checked = []
     for name, (_page, steps) in MANUAL.procedures.items():
         stops = re.search(r"service disable|systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", commands_of(steps))

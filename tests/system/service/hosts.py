@@ -1,12 +1,15 @@
 """Hosts with copse.service for the tests of `copse service`, on the stand-in for systemd of lib/lan.py."""
 import contextlib
 import hashlib
+import http.client
 import itertools
+import json
 import os
+import re
 import shlex
 import threading
 
-from lib.harness import Skipped, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.lan import Impossible, Lan
 from lib.member import PATIENT
 from lib.released_program import released_program
@@ -51,6 +54,21 @@ class Host:
     def until(self, words):
         """Returns the output of this client command, once it succeeds."""
         return wait_for(lambda: (done := self.client(words)).returncode == 0 and [done.stdout], words, pause_s=0.1)[0]
+
+    def paste(self, message):
+        """Runs the client commands that MESSAGE advises, unchanged, in a shell that is set to this server, which must not change."""
+        before = self.until("member list")
+        for line in re.findall(r"^  (copse --.*)", message, re.M):
+            script = "export COPSE_ENDPOINTS=http://%s:2379; %s" % (self.address, line)
+            wait_for(lambda script=script: self.lan.sh(script).returncode == 0, line, pause_s=0.2)
+        assert self.until("member list") == before
+
+    def http(self, path):
+        """Returns the headers and the JSON of a GET."""
+        with contextlib.closing(http.client.HTTPConnection(self.address, 2379, timeout=PATIENCE_S)) as connection:
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.headers, json.load(response)
 
     def back_up(self):
         path = self.lan.top / ("backup-%s-%s" % (self.address, os.urandom(4).hex()))
@@ -100,6 +118,8 @@ class Site:
             host.start()
         hosts[0].until("set /k first")
         wait_until_whole(hosts)
+        for host in hosts if size > 1 else []:
+            host.set("COPSE_INITIAL_CLUSTER_STATE=existing")  # the last step of each set-up
         return hosts
 
 

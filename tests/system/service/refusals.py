@@ -10,7 +10,7 @@ import socket
 import sys
 import threading
 
-from hosts import addresses, listed, run_on_hosts
+from hosts import addresses, listed, run_on_hosts, wait_until_whole
 from lib.harness import wait_for
 from lib.released_program import released_program
 
@@ -62,7 +62,7 @@ def test_beside_a_running_cluster(site):
     m3.refuses("continue-alone --without 10.0.0.250", "a server runs at")  # the data knows the others
     m1.until("member remove m3")
     wait_for(lambda: "m3" not in m1.client("member list").stdout + m2.client("member list").stdout, "m3 is still listed")
-    m3.refuses("join " + addresses(hosts), "does not expect " + m3.peer_url, "copse member add m3 " + m3.peer_url)
+    m3.refuses("join " + addresses(hosts), "does not expect " + m3.peer_url, " member add m3 " + m3.peer_url)
     m1.until("member add m4 http://10.0.0.250:2380")
     m3.refuses("join " + m1.address, "the cluster expects http://10.0.0.250:2380, but the settings of this host say " + m3.peer_url)
 
@@ -108,8 +108,27 @@ def test_backups_with_other_members(site):
     m1.refuses("restore %s --initial-cluster m1" % backup, "initial-cluster")
     with stranger() as url:
         m1.refuses("restore %s --initial-cluster %s,m2=%s" % (backup, listed([m1]), url), "cannot be asked")
-    site.host("other").refuses("restore %s" % backup, "is not among " + listed(hosts))
+    other = site.host("other")
+    unfinished = re.search(r"^  (--.*)", other.refuses("restore %s" % backup, "is not among " + listed(hosts)), re.M)[1]
+    other.refuses("restore %s %s" % (backup, unfinished), "initial-cluster")
     site.host(has_address=False).refuses("restore %s" % backup, "have no address", "COPSE_ADDRESS")
+
+
+def test_a_backup_with_fewer_members(site):
+    m1, m2, m3 = hosts = [*site.cluster(2), site.host("m3")]
+    m1.until("member add m3 " + m3.peer_url)
+    backup = m1.back_up()  # in which m3 does not count, because it has never started
+    m3.must("copse service join " + m1.address)
+    wait_until_whole(hosts)
+    for host in hosts:
+        host.disable()
+    lists = "The backup has:\n  --initial-cluster %s\nThis host has:\n  --initial-cluster %s" % (listed([m1, m2]), listed([m1, m2]))
+    m1.refuses("restore %s" % backup, "this host's data", lists + ",m3=%s\n" % m3.peer_url)
+    shutil.rmtree(m1.data / "member")
+    m1.set("COPSE_JOIN=" + addresses(hosts))
+    m1.refuses("restore %s" % backup, "this host's setting join", lists + ",NAME=%s\n" % m3.peer_url)
+    m1.set("COPSE_JOIN=" + m2.address)  # without this member, it names only some hosts to ask
+    assert "once a majority of the 2 members runs" in m1.must("copse service restore %s" % backup)
 
 
 def test_bad_backups(site):
@@ -188,6 +207,33 @@ def test_a_running_server_whose_files_are_gone(site):
         host.refuses(words, "the member m1 runs on this host", "copse backup")
 
 
+def test_disable_keeps_the_only_copy(site):
+    host, bystander = site.server(), site.server()
+    for files in "member", "member/*", "member/wal", "member/wal/*.wal":
+        host.until("set /k '%s'" % files)
+        host.must("rm -r /var/lib/copse/" + files)
+        said = host.refuses("disable", "has the only copy")
+        bystander.paste(said)
+        host.must(re.search(r"^  (systemctl .*)", said, re.M)[1])
+        host.disable()
+        host.must("copse service restore rescue.jsonl")
+        assert host.until("get --quorum /k") == files + "\n"
+
+
+def test_disable_refuses_nothing_else(site):
+    _, m2 = site.cluster(2)
+    shutil.rmtree(m2.data / "member")
+    assert m2.disable().endswith("m2 has no data\n")
+    host = site.host()
+    for change in ("rm /run/access.log", "echo COPSE_DATA_DIR=/var/lib/next >>/etc/default/copse",
+                   "rm /run/access.log; echo COPSE_HEARTBEAT_INTERVAL=soon >>/etc/default/copse"):
+        host.set("COPSE_ACCESS_LOG=/run/access.log")
+        host.start()
+        host.until("set /k first")
+        host.must(change)
+        assert "The server is stopped" in host.disable() and host.machine.pid("copse") is None
+
+
 def test_settings_that_name_another_directory(site):
     """The server stays in the package's directory only while that has data."""
     host = site.server()
@@ -240,7 +286,26 @@ def test_the_advice_removes_no_other_member(site):
     own_id = re.search(r"^(\w+): name=m2", m1.until("member list"), re.M)[1]
     m2.disable()
     m2.set("COPSE_NAME=m1")
-    m2.refuses("join " + m1.address, "copse member remove %s " % own_id)
+    m2.refuses("join " + m1.address, " member remove %s\n" % own_id)
+    m2.start()
+    m2.until("get --quorum /k")
+    clone = site.host("m2")
+    clone.set("COPSE_INITIAL_ADVERTISE_PEER_URLS=" + m2.peer_url)
+    assert "remove" not in clone.refuses("join " + m1.address, "another server runs there")
+
+
+def test_the_advice_leads_to_no_other_cluster(site):
+    (m1, m2), other = site.cluster(2), site.server()
+    m2.disable()
+    assert "join it" not in m2.refuses("continue-alone --without " + other.address, "belongs to another cluster")
+    other.disable()
+    shutil.rmtree(m2.data)
+    shutil.copytree(other.data, m2.data)
+    assert "systemctl enable" not in m2.refuses("join " + m1.address, "still counts this host")
+    other.set("COPSE_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379")
+    other.start()
+    wait_for(lambda: "127.0.0.1" in other.client("member list").stdout, "the URL is not published")
+    m2.refuses("join " + other.address, "--endpoints http://HOST:PORT member add")
 
 
 def test_a_full_disk_changes_nothing(site):

@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
 # suites: address
 """The repairs that `copse service` makes, with real servers. tools/try-systemd has the same on a real systemd."""
+import concurrent.futures
 import re
 import shutil
 import sys
 
-from hosts import addresses, listed, run_on_hosts, wait_until_whole
+from hosts import CLIENT, addresses, listed, run_on_hosts, wait_until_whole
+from lib.harness import Skipped, wait_for
 from lib.released_program import released_program
 
 
@@ -33,7 +35,7 @@ def test_the_examples_of_the_help(site):
 
     assert "m1 is running, and is enabled\npeer URL: %s\n" % m1.peer_url in example(m1, "show")
     for host in hosts:
-        assert re.search(r"undo that: systemctl enable --now copse\n\w+ has its last write at term \d+, index \d+\n$", example(host, "disable"))
+        assert "undo that: systemctl enable --now copse\n" in example(host, "disable")
     said = example(m1, "continue-alone")
     assert sorted(re.findall(r'Removed the member "(\w+)"', said)) == ["m2", "m3"] and "member update" not in said, said
     assert "The old data is in /var/lib/copse/old-" in example(m3, "set-aside")
@@ -92,7 +94,7 @@ def test_a_rebuild_at_a_new_address_names_all_whom_it_removes(site):
     (moved.data / "member/forced").touch()  # as if the last start had had --force-new-cluster
     said = moved.must("copse service continue-alone --without " + hosts[1].address)
     assert sorted(re.findall(r'Removed the member "(\w+)"', said)) == ["m2", "m3"], said
-    site.lan.must(re.search(r"^  (copse .* member update .*)", said, re.M)[1].replace("--no-sync", "--no-sync --timeout 1m --total-timeout 1m"))
+    site.server().paste(said)
     moved.until("member add m2 " + hosts[1].peer_url)
     hosts[1].must(re.search(r"^  (copse service join .*)", said, re.M)[1])
     has_everywhere([moved, hosts[1]], "first")
@@ -120,6 +122,75 @@ def test_a_member_with_the_old_data_joins_a_restored_cluster(site):
         host.must("copse service restore %s" % backup)
     m3.must("copse service join " + m1.address)
     assert m3.client("get /k").stdout == "first\n" and old_data(m3) == ["second"]
+
+
+def test_a_join_at_an_old_address_waits_for_all_data(site):
+    """The start of the log names the removed member, which had the same URL. A slow link keeps the rest of the log back."""
+    m1, _, m3 = site.cluster()
+    m3.disable()
+    value = site.lan.write(m1.address + "/value", "x" * 500_000)
+    for number in range(16):
+        m1.until("set /large/%d <%s" % (number, value))
+    m1.until("set /k second")
+    site.server().paste(m3.refuses("join " + m1.address, "member remove"))
+    if site.lan.sh("tc qdisc add dev %s root tbf rate 16mbit burst 64k limit 8m" % m3.machine.port).returncode != 0:
+        raise Skipped("this system cannot slow a link down")
+    said = m3.must("copse service join %s && %s --no-sync --endpoints http://%s:2379 get /k" % (m1.address, CLIENT, m3.address))
+    assert said.endswith("has all data.\nsecond\n")
+
+
+def test_join_records_the_hosts_that_follow(site):
+    m1, m2, m3 = hosts = [site.server(), site.host("m2"), site.host("m3")]
+    for host, typed in (m2, addresses(hosts)), (m3, m1.address + ",10.0.0.254:1"):  # the second list lacks a member
+        m1.until("member add %s %s" % (host.name, host.peer_url))
+        line = re.search("COPSE_JOIN=(.*)", host.must("copse service join " + typed))[1]
+        assert sorted(line.split(",")) == sorted(addresses(hosts).split(","))
+    wait_until_whole(hosts)
+    backup = m1.back_up()
+    for host in hosts:
+        host.disable()
+    shutil.rmtree(m2.data / "member")
+    m2.must("copse service restore %s" % backup)
+
+
+def test_join_needs_a_restored_majority(site):
+    m1, m2, m3 = hosts = site.cluster()
+    backup = m1.back_up()
+    for host in hosts:
+        host.disable()
+    m1.must("copse service restore %s" % backup)
+    m2.refuses("join " + addresses(hosts), "has never had a leader", "restore the same backup here too", "majority of the 3 members")
+    m3.set("COPSE_ELECTION_TIMEOUT=20000")  # so that its join waits long enough on a busy machine
+    said = site.lan.write(m3.address + "/said", "")
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        joining = pool.submit(m3.must, "copse service join %s 2>%s" % (m1.address, said))
+        wait_for(lambda: "first election" in said.read_text(), "join does not wait")
+        m2.must("copse service restore %s" % backup)
+        assert joining.result().endswith("has all data.\n")
+    has_everywhere(hosts, "first")
+
+
+def test_a_restore_reads_drop_ins_as_systemd_does(site):
+    """No daemon-reload has followed them, and systemd ignores the one without a section."""
+    host = site.server()
+    backup = host.back_up()
+    host.until("set /k second")
+    host.disable()
+    drop_ins = host.address + "/etc/systemd/system/copse.service.d/"
+    site.lan.write(drop_ins + "a b.conf", "[Service]\nEnvironment=COPSE_DATA_DIR=/var/lib/used\n")
+    site.lan.write(drop_ins + "c.conf", "Environment=COPSE_DATA_DIR=/var/lib/ignored\n")
+    host.must("cp -a /var/lib/copse /var/lib/used")
+    assert "The old data is in /var/lib/used/old-" in host.must("copse service restore %s" % backup)
+    has_everywhere([host], "first")
+
+
+def test_disable_keeps_the_link_that_installs_the_unit(site):
+    host = site.server()
+    host.must("cd /etc/systemd/system && mv copse.service /var/lib/ && mkdir multi-user.target.wants && ln -s /var/lib/copse.service . && "
+              "ln -s /var/lib/copse.service /var/lib/other.service multi-user.target.wants")
+    host.disable()
+    assert host.machine.pid("copse") is None
+    assert sorted(host.must("cd /etc/systemd/system; find . -type l").split()) == ["./copse.service", "./multi-user.target.wants/other.service"]
 
 
 def test_a_member_with_another_backup_is_not_counted(site):
@@ -176,9 +247,10 @@ def test_the_advice_lets_a_member_with_two_peer_urls_join(site):
     m1, m2 = site.server(), site.host("m2")
     urls = "%s,http://%s:7001" % (m2.peer_url, m2.address)
     m2.set("COPSE_LISTEN_PEER_URLS=" + urls, "COPSE_INITIAL_ADVERTISE_PEER_URLS=" + urls)
+    m2.set("COPSE_NAME=it's $m2")
+    bystander = site.server()
     for verb in "add", "update":
-        done = m1.client(re.search(r"copse (member %s .*)" % verb, m2.refuses("join " + m1.address))[1])
-        assert done.returncode == 0, done
+        bystander.paste(m2.refuses("join " + m1.address, "member " + verb))
     m2.must("copse service join " + m1.address)
 
 

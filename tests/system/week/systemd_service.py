@@ -6,25 +6,27 @@ import re
 from system.week.systemd_machines import INSTALL, attempt, eventually, on, reboot, run_steps, sh, ssh, write
 
 FIVE = "m1", "m2", "m3", "m4", "m5"
-DROP_IN = "/etc/systemd/system/copse.service.d/test.conf"
+DROP_INS = "/etc/systemd/system/copse.service.d"
+RESTORE_RESCUED = "copse service restore rescue.jsonl && copse get /k | grep -x first"
 AS_ROOT = ". prod/admin/env && "
 
 
 def refuses(host, words, reason):
     said = sh(ssh(host, "copse service " + words), status=1)
     assert reason in said, said
+    return said
 
 
 def drop_in(host, *lines):
-    on(host, "mkdir -p /etc/systemd/system/copse.service.d")
-    write(host, DROP_IN, "\n".join(["[Service]", *lines, ""]))
+    on(host, "mkdir -p " + DROP_INS)
+    write(host, DROP_INS + "/test.conf", "\n".join(["[Service]", *lines, ""]))
     on(host, "systemctl daemon-reload")
 
 
 def clean(*hosts):
     for host in hosts:
         on(host, "systemctl disable --now copse.socket copse; rm -rf %s /var/lib/copse/* /etc/default/copse /srv/wal; "
-           "find /etc/copse -type f -delete; systemctl daemon-reload" % DROP_IN)
+           "find /etc/copse -type f -delete; systemctl daemon-reload" % DROP_INS)
 
 
 def is_whole(size, value, login=AS_ROOT):
@@ -81,6 +83,95 @@ def two_members_with_ipv6():
         on(host, "copse service restore backup.jsonl --initial-cluster 'm1=http://[fd00::1]:2380,m2=http://[fd00::2]:2380'")
     is_whole(2, "first", login)
     clean("m1", "m2")
+
+
+def paste(host, message):
+    for line in re.findall(r"^  (\S.*)", message, re.M):
+        on(host, line)
+
+
+def write_megabytes(host, count):
+    on(host, "for i in $(seq %d); do head -c 1000000 /dev/zero | tr '\\0' x | copse set /large/$i >/dev/null || exit; done" % count)
+
+
+def joins_and_restores_follow_each_other():
+    login, three, join = "export COPSE_ENDPOINTS=http://10.0.0.1:2379 && ", FIVE[:3], "join 10.0.0.1,10.0.0.2,10.0.0.3"
+    for number, host in enumerate(three, 1):
+        write(host, "/etc/default/copse", "COPSE_NAME=%s\nCOPSE_ADDRESS=10.0.0.%d\n" % (host, number))
+    on("m1", "systemctl enable --now copse && copse set /k first")
+    for host in "m2", "m3":
+        paste("admin", refuses(host, join, "does not expect"))
+        on(host, "copse service " + join)
+    is_whole(3, "first", login)
+    sh(login + "copse backup three.jsonl")
+
+    # At its old address, and on a slow link, m3 first learns of the removed member.
+    on("m3", "rm -r /var/lib/copse/member && copse service disable")
+    eventually(login + "copse set /k first")
+    write_megabytes("m1", 8)
+    sh(login + "copse set /k second")
+    paste("admin", refuses("m3", join, "still counts this host"))
+    for host in "m1", "m2":
+        on(host, "tc qdisc add dev eth0 root tbf rate 32mbit burst 64k latency 50ms")
+    on("m3", "copse service %s && copse --no-sync get /k | grep -x second" % join)
+    for host in "m1", "m2":
+        on(host, "tc qdisc del dev eth0 root")
+
+    for host in three:
+        sh("scp three.jsonl %s:" % host)
+        on(host, "copse service disable")
+    on("m1", "copse service restore three.jsonl")
+    refuses("m2", join, "has never had a leader")
+    on("m2", "rm -r /var/lib/copse/member && copse service restore three.jsonl")  # by the list that it got before m3 had joined
+    on("m3", "copse service " + join)
+    is_whole(3, "first", login)
+    clean(*three)
+
+
+def the_only_copy_is_kept():
+    """The server has no descriptor of the oldest file of its log."""
+    on("m1", "systemctl enable --now copse && copse set /k first")
+    write_megabytes("m1", 20)
+    on("m1", "set -- /var/lib/copse/member/wal/*.wal; test $# -gt 1 && rm $1")
+    eventually(ssh("m1", "systemctl show -p StatusText copse | grep -v leader"))
+    refuses("m1", "disable", "has the only copy")
+    clean("m1")
+    on("m1", "systemctl enable --now copse && copse set /k first && rm -r /var/lib/copse/*")
+    paste("m1", refuses("m1", "disable", "has the only copy"))
+    on("m1", "copse service disable && " + RESTORE_RESCUED)
+
+
+def data_of_root_is_refused_before_any_change():
+    on("m1", "systemctl stop copse && rm -r /var/lib/copse/* && copse restore rescue.jsonl --data-dir /var/lib/copse")
+    for words in "set-aside", "join 10.0.0.2", "continue-alone --without 10.0.0.2", "restore rescue.jsonl":
+        said = refuses("m1", words, "belongs to root")
+        assert on("m1", "systemctl is-enabled copse; ls /var/lib/copse") == "enabled\nmember\n"
+    paste("m1", said)
+    on("m1", RESTORE_RESCUED)
+
+
+def drop_ins_are_read_as_systemd_does():
+    on("m1", "copse set /k second && copse service disable && install -d -o copse /var/lib/copse/used && "
+       "cp -a /var/lib/copse/member /var/lib/copse/used/ && mkdir -p " + DROP_INS)
+    write("m1", DROP_INS + "/'a $b.conf'", "[Service]\nEnvironment=COPSE_DATA_DIR=/var/lib/copse/used\n")
+    write("m1", DROP_INS + "/c.conf", "Environment=COPSE_DATA_DIR=/var/lib/copse/ignored\n")
+    on("m1", "cd %s && ln -s /dev/null masked.conf && ln -s /missing dangling.conf" % DROP_INS)
+    assert "/var/lib/copse/used/old-" in on("m1", "SYSTEMD_COLORS=1 " + RESTORE_RESCUED)
+    clean("m1")
+
+
+def units_that_were_enabled_by_their_paths_stay():
+    units = "/usr/local/lib/systemd/system"
+    on("m1", "mv %s/copse.s* /opt && systemctl enable --now /opt/copse.socket /opt/copse.service && copse set /k second" % units)
+    on("m1", re.search("To undo that: (.*)", on("m1", "copse service disable"))[1] + " && copse get /k && copse service disable")
+    reboot("m1")
+    on("m1", "! copse get /k && " + RESTORE_RESCUED)
+    reboot("m1")
+    assert on("m1", "systemctl is-active copse.socket copse") == "active\nactive\n"
+    on("m1", "systemctl stop copse.socket copse && systemctl disable copse.socket copse && mv /opt/copse.s* " + units)
+    on("m1", "ln -s %s/copse.service /etc/systemd/system/ && systemctl daemon-reload && copse service disable" % units)
+    on("m1", RESTORE_RESCUED + " && copse service disable && ! systemctl is-enabled copse")
+    clean("m1")
 
 
 def killed_until_done(host, words, is_done):
@@ -171,6 +262,8 @@ def another_program_or_a_hook_never_runs():
 
 
 if __name__ == "__main__":
-    run_steps([hosts_are_installed, five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
+    run_steps([hosts_are_installed, the_only_copy_is_kept, data_of_root_is_refused_before_any_change, drop_ins_are_read_as_systemd_does,
+           units_that_were_enabled_by_their_paths_stay, joins_and_restores_follow_each_other,
+           five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
                planted_links_get_nothing_of_root, a_failed_start_is_reported, damaged_data_in_a_restart_loop_is_replaced,
                another_program_or_a_hook_never_runs], FIVE)

@@ -68,3 +68,16 @@ TEST(the_program_is_the_one_that_becomes_the_server)
     ck_assert_uint_eq(unit_text_program(SPAN("ExecStart=\n")).len, 0);
     ck_assert_uint_eq(unit_text_program(SPAN("")).len, 0);
 }
+
+TEST(paths_of_drop_ins_may_have_spaces_with_and_without_quotes)
+{
+    static const char *const want[] = {"/a b.conf", "/c \"$.conf", "/d\\x2d.conf", "/e.conf", ""};
+    struct span list = SPAN("/a b.conf \"/c \\\"\\$.conf\" /d\\x2d.conf /e.conf");
+    struct buf path = {0};
+
+    for (size_t i = 0; i < CP_COUNT(want); i++) {
+        unit_text_take_path(&list, &path);
+        ck_assert_str_eq(buf_cstr(&path), want[i]);
+    }
+    buf_fini(&path);
+}
