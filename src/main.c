@@ -87,7 +87,7 @@ int main(int argc, char **argv)
         version_print(stdout);
         return end(0);
     }
-    if (argc > 1 && (word[0] != '-' || ctl_claims(argc, argv)))
+    if (argc > 1 && (word[0] != '-' || ctl_claims(argc, argv, options_resembles_flag)))
         return end(ctl_main(argc, argv));
     /* A log in another format must not begin with a line of plain text. */
     if (argc == 1 && env_text("COPSE_LOG_FORMAT")[0] == '\0' &&

@@ -82,6 +82,8 @@ static void add_advice(const struct session *s, const struct opts *o, const char
         buf_printf(why, "; did you mean --%s?", near);
     else if (command_line_means_endpoints(word) && opts_find(o, SPAN("endpoints")) != NULL)
         buf_lit(why, "; did you mean --endpoints HOST:PORT?");
+    else if (s->command[0] == '\0' && is_one_of(word, "json"))
+        buf_lit(why, "; did you mean -o json?");
     else if (s->group[0] == '\0' && strcmp(s->command, "get") == 0 &&
              is_one_of(word, "r recursive"))
         buf_lit(why, "; `copse ls -r -l` lists a tree with its values");

@@ -34,7 +34,26 @@ static bool is_slip(char **words, size_t count)
     return false;
 }
 
-bool ctl_claims(int argc, char **argv)
+/* Whether the first of COUNT words is an option of neither program, and a command follows before
+ * any flag of the server. */
+static bool is_unknown_to_both(char **words, size_t count, ctl_flag_test *is_for_server)
+{
+    if (opts_named_by(&help_option, 1, words[0]) != NULL ||
+        opts_named_by(&version_option, 1, words[0]) != NULL)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        struct span rest = span_of(words[i] + strspn(words[i], "-"));
+
+        if (ctl_knows(words[i]))
+            return true;
+        if (words[i][0] == '-' && commands_option_named_by(words[i]) == NULL &&
+            is_for_server(span_cut(&rest, '=')))
+            return false;
+    }
+    return false;
+}
+
+bool ctl_claims(int argc, char **argv, ctl_flag_test *is_for_server)
 {
     size_t i = 1, count = argc > 0 ? (size_t)argc : 0;
     bool has_address = false; /* which a server may be given, too */
@@ -48,7 +67,8 @@ bool ctl_claims(int argc, char **argv)
         const struct opt_def *def = commands_option_named_by(argv[i]);
 
         if (def == NULL && !command_line_means_endpoints(argv[i]))
-            return !has_address && is_slip(argv + i, count - i);
+            return !has_address && (is_slip(argv + i, count - i) ||
+                                    is_unknown_to_both(argv + i, count - i, is_for_server));
         has_address = has_address || def == NULL;
         i += (def != NULL && def->kind == OPT_BOOL) || strchr(argv[i], '=') != NULL ? 1 : 2;
     }
@@ -159,7 +179,7 @@ static int wrong_usage(const struct session *s, struct buf *why, const struct ct
     if (voice_get() == VOICE_ETCD) {
         printf("Incorrect Usage%c %s\n\n", c == NULL || c->subs != NULL ? '.' : ':', buf_cstr(why));
         show_help(s, group, c);
-        return session_refuse(buf_cstr(why));
+        return (int)session_refuse(buf_cstr(why));
     }
     session_fail_text(buf_cstr(why), EXIT_ARGUMENTS);
     if (s->group[0] == '\0' && s->command[0] == '\0')
@@ -299,9 +319,10 @@ int ctl_main(int argc, char **argv)
     bool is_valid = command_line_read_leading(&s, argv + 1, count, &global, &why);
 
     if (!is_valid && global.unknown != NULL && !session_is_etcdctl(&s) &&
-        command_line_means_endpoints(global.unknown)) {
+        !command_line_is_near_global(global.unknown)) {
+        wrong_usage(&s, &why, NULL, NULL);
         /* The status is that of a server with a wrong flag, as without the command. */
-        status = session_fail_text(buf_cstr(&why), EXIT_CONNECTION);
+        status = EXIT_CONNECTION;
     } else if (!is_valid) {
         status = wrong_usage(&s, &why, NULL, NULL);
     } else if (global.version) {

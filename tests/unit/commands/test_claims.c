@@ -38,7 +38,17 @@ static const struct {
     {{"--endpoints", "get"}, false}, /* the value, not the command */
     {{"--cert-file", "a", "--key-file", "b"}, false},
     {{"-"}, false},
+    {{"--json", "get"}, true},
+    {{"--format", "json", "--debug", "get"}, true},
+    {{"--json", "--data-dir", "backup"}, false},
+    {{"--json"}, false},
+    {{"-v", "get"}, false},
 };
+
+static bool is_for_server(struct span name)
+{
+    return span_eq(name, SPAN("name")) || span_eq(name, SPAN("data-dir"));
+}
 
 TEST(claims, .times = CP_COUNT(rows))
 {
@@ -47,7 +57,8 @@ TEST(claims, .times = CP_COUNT(rows))
 
     for (; argc < 9 && rows[_i].words[argc - 1] != NULL; argc++)
         argv[argc] = (char *)(uintptr_t)rows[_i].words[argc - 1];
-    ck_assert_msg(ctl_claims(argc, argv) == rows[_i].ours, "row %d: %s", _i, argv[1]);
+    ck_assert_msg(ctl_claims(argc, argv, is_for_server) == rows[_i].ours, "row %d: %s", _i,
+                  argv[1]);
 }
 
 TEST(knows_commands_only)
