@@ -75,13 +75,13 @@ static bool refuse(struct planner *p, struct span key, const char *reason)
 
 /* ---- advice ---- */
 
-static void advise(const struct planner *p, struct buf *out, const char *purpose, const char *words,
-                   struct span key)
+/* Adds a command to the last warning. */
+static void advise(struct planner *p, const char *purpose, const char *words, struct span key)
 {
     if (p->rules->command_start == NULL)
         return;
-    buf_printf(out, "%s: ", purpose);
-    advised_command_add(out, p->rules->command_start, words, key);
+    buf_printf(&p->plan->warnings, "%s: ", purpose);
+    advised_command_add(&p->plan->warnings, p->rules->command_start, words, key);
 }
 
 /* As with cp, a file that is pushed to a directory was most likely meant to go into it. */
@@ -104,7 +104,7 @@ static void warn_of_slash(struct planner *p)
     buf_lit(&text, " becomes one value, not a directory; to store the file below it, push to ");
     add_key_inside(&text, p);
     warn(p, "", key, buf_cstr(&text));
-    advise(p, &p->plan->warnings, "Before that, remove the value", "rm", key);
+    advise(p, "Before that, remove the value", "rm", key);
     buf_fini(&text);
 }
 
@@ -161,10 +161,7 @@ static bool holds_expiring(const struct planner *p)
 static bool refuse_other_kind(struct planner *p, const struct listing_node *n)
 {
     if (!holds_expiring(p))
-        advise(p, &p->plan->advice,
-               n->dir ? "If you no longer need its keys, first run"
-                      : "If you no longer need that value, first run",
-               n->dir ? "rm -r" : "rm", n->key);
+        p->plan->obstacle = n;
     return refuse(p, n->key,
                   n->dir ? "is a directory on the server, but a value in the source"
                          : "is a value on the server, but a directory in the source");
@@ -211,7 +208,7 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     /* A transaction cannot change both a directory and what is in it. */
     if (is_dir && old != NULL && old->has_expiration) {
         warn(p, "", key, " will expire with all its keys");
-        advise(p, &p->plan->warnings, "To remove its TTL, run", "updatedir", key);
+        advise(p, "To remove its TTL, run", "updatedir", key);
     }
     if (has_content(p, e)) /* directories appear with their content */
         return;
@@ -353,5 +350,4 @@ void push_plan_fini(struct push_plan *plan)
     mem_free(plan->changes);
     buf_fini(&plan->warnings);
     buf_fini(&plan->error);
-    buf_fini(&plan->advice);
 }

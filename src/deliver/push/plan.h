@@ -21,7 +21,8 @@ struct push_plan {
     size_t changes_count;
     struct buf warnings; /* lines */
     struct buf error;
-    struct buf advice; /* a line that follows the error, or empty */
+    /* The node of the server that the error is about, if the user may want to delete it. */
+    const struct listing_node *obstacle;
 };
 
 struct push_rules {

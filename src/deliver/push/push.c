@@ -10,6 +10,7 @@
 #include "client/common/print.h"
 #include "client/common/reply.h"
 #include "client/common/transaction.h"
+#include "client/lease/leased_keys.h"
 #include "deliver/checkout/git.h"
 #include "deliver/checkout/source_tree.h"
 #include "deliver/push/canary_run.h"
@@ -165,6 +166,23 @@ static enum exit_status carry_out(struct push *p, const struct push_plan *plan, 
     return status == EXIT_FINE ? send_plan(p, plan) : status;
 }
 
+/* Says nothing if a lock or a registered service might go too. Listings do not show which are. */
+static void advise_deletion(struct push *p, const struct listing_node *obstacle)
+{
+    struct leased_keys leased = {0};
+    struct fail f = {0};
+
+    if (leased_keys_fetch(&p->session->client, &leased, &f) == 0 && !leased.lacks_route &&
+        leased_keys_within(&leased, obstacle->key) == NULL) {
+        buf_printf(&p->fail.advice, "If you no longer need %s, first run: ",
+                   obstacle->dir ? "its keys" : "that value");
+        advised_command_add(&p->fail.advice, p->rules.command_start, obstacle->dir ? "rm -r" : "rm",
+                            obstacle->key);
+    }
+    leased_keys_fini(&leased);
+    fail_fini(&f);
+}
+
 static enum exit_status push_onto(struct push *p, const struct fetched_tree *present)
 {
     enum exit_status status = EXIT_ARGUMENTS;
@@ -174,7 +192,8 @@ static enum exit_status push_onto(struct push *p, const struct fetched_tree *pre
         status = carry_out(p, &plan, present->index);
     else
         buf_span(&p->fail.text, buf_as_span(&plan.error));
-    buf_span(&p->fail.advice, buf_as_span(&plan.advice));
+    if (plan.obstacle != NULL && p->rules.command_start != NULL)
+        advise_deletion(p, plan.obstacle);
     if (plan.transaction != NULL)
         p->makes_directory = present->count == 0 && p->wanted.entries[0].kind == TREE_DIR;
     if (status == EXIT_FINE)
