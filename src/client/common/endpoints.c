@@ -3,6 +3,7 @@
 #include "client/common/endpoints.h"
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/hide_passwords.h"
 #include "base/mem.h"
 #include "base/proto/url.h"
 #include "base/text_quote.h"
@@ -120,22 +121,6 @@ static int divide(struct endpoint *one, struct span entry, struct span text, siz
     return rc;
 }
 
-/* Most passwords make the port invalid. But kim:sesame@host passes for a URL of the scheme kim, and
- * in http://kim:1/2@host the password passes for a port and a path. */
-static char *copy_without_password(struct span url, size_t scheme)
-{
-    size_t from = span_starts(span_from(url, scheme), SPAN("://")) ? scheme + 1 : 0;
-    size_t colon = from + find(span_from(url, from), ':');
-    const char *at = memrchr(url.ptr + colon, '@', url.len - colon);
-    struct buf text = {0};
-
-    if (at == NULL)
-        return copy(url);
-    buf_printf(&text, "%.*s:***%.*s", (int)colon, url.ptr, (int)(url.ptr + url.len - at), at);
-    buf_char(&text, '\0');
-    return text.ptr;
-}
-
 static void append(struct endpoints *e, struct endpoint one)
 {
     e->items = mem_realloc(e->items, (e->count + 1) * sizeof(*e->items));
@@ -173,7 +158,9 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
 
     int rc = divide(&one, entry, buf_as_span(&text), scheme, why);
 
-    one.text = copy_without_password(buf_as_span(&text), scheme);
+    /* Most passwords make the port invalid, but kim:sesame@host is a URL of the scheme kim. */
+    hide_passwords(&text);
+    one.text = copy(buf_as_span(&text));
     buf_fini(&text);
     append(e, one);
     return rc;
