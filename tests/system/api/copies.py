@@ -294,7 +294,7 @@ def test_bad_input_changes_nothing():
                 ((), good + '{"key":"/b","val', "line 2: unexpected end of JSON input"),
                 ((), good + '{"key":"/b","valu":"1"}', 'line 2: unknown member "valu"'),
                 ((), good + good, "line 2: /new is already on line 1"),
-                ((), good + '{"key":"/d","value":"1"}', "line 2: on the server /d is a directory; delete it, or use --delete"),
+                ((), good + '{"key":"/d","value":"1"}', "line 2: on the server /d is a directory, but the input needs a file"),
                 ((), good + '{"key":"/a/b","value":"1"}', "line 2: on the server /a is a file"),
                 (("--delete",), "", "--delete needs the complete output of copse export"),
                 (("--delete",), good, "--delete needs the complete output of copse export"),

@@ -4,7 +4,6 @@
 import os
 import pty
 import re
-import shlex
 import subprocess
 import sys
 
@@ -31,7 +30,7 @@ def test_a_user_gets_one_more_right(m):
     as_root(m, "user", "add", "h4:pw", "--read", "/web")
     as_root(m, "user", "add", "h5:pw")
     said = as_root(m, "user", "add", "h4", "--read", "/db", "--generate", status=1).stderr
-    assert "user grant --read DIR --write DIR h4" in said and "remove" not in said, said
+    assert "user grant --read /db h4" in said and "remove" not in said, said
     for user in "h4", "h5":
         for words in "--read /web --read /db", "--read /web --write /db", "--read /web --write /db":
             assert as_root(m, "user", "grant", user, *words.split()).stdout == "User %s updated\n" % user
@@ -71,7 +70,7 @@ def test_one_command_gives_a_job_its_directories(m):
 def test_nothing_that_exists_is_changed(m):
     as_root(m, "role", "add", "taken")
     before = [as_root(m, kind, "list").stdout for kind in ("user", "role")]
-    for words, text in (("ann --generate", "User ann already exists"), ("taken:pw --read /a", "role remove taken"),
+    for words, text in (("ann --generate", "User ann already exists"), ("taken:pw --read /a", "Choose another name"),
                         ("guest:pw --read /a", "is reserved"), ("x:pw --generate", "either"), ("x:pw --read /a/*", "take a directory"),
                         ("x:pw --write=", "take a directory"), ("x:%s --read /a" % ("p" * 73), "72")):
         assert text in as_root(m, "user", "add", *words.split(), status=1).stderr, words
@@ -130,12 +129,8 @@ def test_a_missing_right_is_named_in_scripts_and_logs(m):
         pull.says("the user lacks the right to read /db")
 
 
-def test_the_advised_grant_works(m):
-    as_root(m, "set", "/shut/k", "1")
+def test_no_grant_is_advised_that_opens_too_much(m):
     as_root(m, "user", "add", "kim:pw")
-    for words in ["set", "/it's mine", "1"], ["ls", "-r", "/shut"], ["rm", "-r", "/shut/"], ["backup", m.dir + "/backup"]:
-        as_root(m, *shlex.split(m.ctl("-u", "kim:pw", *words, status=4).stderr.split("run: copse -u root ")[1]))
-        m.ctl("-u", "kim:pw", *words)
     assert "grant" not in m.ctl("-u", "kim:pw", "ls", "/", status=4).stderr
     assert "grant" not in m.ctl("-u", "kim:pw", "get", "/" + "d" * 127 + "/key", status=4).stderr  # the server names only the directory
     assert "grant --read /env kim" in m.ctl("-u", "kim:pw", "run", "/env", "--", "true", status=4).stderr
@@ -146,14 +141,6 @@ def test_a_missing_slash_is_told_from_a_missing_grant(m):
     for key, advice, useless in ("/own", "slash", "grant"), ("/foreign/", "grant", "slash"):
         said = m.ctl("-u", "lee:pw", "rm", "-r", key, status=4).stderr
         assert advice in said and useless not in said, said
-
-
-def test_advice_quotes_the_name_of_an_account(m):
-    name = "it's $mine"
-    for kind in "role", "user":
-        as_root(m, kind, "add", name, input="pw")
-        said = as_root(m, "user", "add", name + ":pw", "--read", "/a", status=1).stderr
-        assert {shlex.split(command)[-1] for command in re.findall("run: (.*)", said)} == {name}, said
 
 
 def test_a_refusal_is_explained_on_a_terminal(m):

@@ -2,8 +2,9 @@
 # suites: quick address
 """cp and mv: what arrives, what is refused, and what happens beside other writers, lost responses and crashes."""
 import json
-import shlex
-import subprocess
+import os
+import pathlib
+import re
 import sys
 from urllib.parse import quote
 
@@ -13,6 +14,7 @@ from lib.harness import Skipped, needs, run, wait_for
 from lib.loop import Loop, looping
 from lib.member import Etcd, Member, environment
 from lib.mock import Mock
+from lib.paste import Shell, commands_in
 from system.push.middlemen import behind_tls_proxy, relay
 
 
@@ -114,12 +116,22 @@ def test_limits():
         assert m.ask("PUT", "/v2/keys/it's/_large?raw", b"\xff" * (8 << 20)).status == 201
         text = refusal(m, "mv", "/it's", "/new name")
         assert "the move of /it's is too large" in text and "10485760 bytes" in text, text
-        needs("jq")
-        m.put("/it's/_large", "small")
-        advice, = (line for line in text.splitlines() if "jq" in line)
-        subprocess.run(["bash", "-c", 'copse() { "${words[@]}" "$@"; }; words=("$@");' + advice, "bash", *m.ctl_words()],
-                       env=environment(), capture_output=True, check=True)
-        assert tree(m, "/new name") == tree(m, "/it's")
+        assert '"Large copies" in copse-keys(1)' in text and not commands_in(text)
+
+
+def test_the_recipes_for_large_copies():
+    needs("jq")
+    page = pathlib.Path(os.environ["TOP_SRCDIR"], "man/copse-keys.1").read_text(encoding="utf-8")
+    section = page.split(".Ss Large copies")[1].split(".Ss")[0].replace("\\e", "\\")
+    for recipe, key in zip(re.findall(r"(?s)\n\$ (.*?)\.Ed", section), ("/_k", ""), strict=True):
+        with Member() as m, Shell() as shell:
+            line = "export COPSE_ENDPOINTS=%s; %s" % (m.url, recipe)
+            shell.types(line, status=4)
+            assert tree(m, "/b") is None
+            for value, status in ("%FF", 0), ("later", 4):
+                m.put("/a" + key, value)
+                shell.types(line, status=status)
+                assert m.ask("GET", "/v2/keys/b%s?raw" % key).body == b"\xff"
 
 
 def test_everything_arrives():
@@ -158,7 +170,8 @@ def test_names():
                 ("mv /a /a/c", 1, "/a/c lies in the source /a"), ("cp -r / /b", 1, "/b lies in the source /;"),
                 ("mv --replace /a/b /a", 1, "holds the source"), ("mv /a --force", 1, "--force is not an option"),
                 ("mv /a /\udcff", 1, "is not UTF-8"), ("mv /a/b /a", 4, "105: Key already exists (/a)"),
-                ("mv /a /empty", 4, "105: Key already exists (/empty)"), ("cp -r /a /value", 4, "--replace"),
+                ("mv /a /empty", 4, "105: Key already exists (/empty)"), ("cp -r /a /value", 4, "that is free\n"),
+                ("cp /value /a", 4, "such as /a/value\n"), ("mv /a/b/x /a", 4, "such as /a/x\n"),
                 ("mv /none /b", 4, "100: Key not found (/none)"), ("mv /a /value/b", 4, "104: "), ("mv --replace /a /value/b", 4, "104: ")):
             assert text in refusal(m, *words.split(" "), status=status), words
         for words in "mv /a", "mv /a /value /empty", "cp -r -f /a /b", "-o extended mv /a /b":
@@ -181,6 +194,16 @@ def test_replace():
         assert m.get("/value/late") == m.get("/live") == "x"
 
 
+def test_one_value_replaces_another_without_a_delete():
+    with Member() as m:
+        m.put("/new", "2")
+        for command in "cp", "mv":
+            index = m.put("/live", "1&ttl=900")
+            m.ctl(command, "--replace", "/new", "/live")
+            assert m.read("/v2/keys/live?wait=true&waitIndex=%d" % (index + 1))["action"] == "set"
+            assert m.node("/live") == {"key": "/live", "value": "2", "createdIndex": index + 1, "modifiedIndex": index + 1}
+
+
 def test_keys_that_cannot_go_along():
     with Member() as m:
         assert m.ask("POST", "/v2/leases/locks/_one", "ttl=900").status < 300
@@ -193,7 +216,7 @@ def test_keys_that_cannot_go_along():
         assert "/locks/_one is a lock" in refusal(m, "cp", "--replace", "/lock", "/locks")
         assert "/bound/x is bound to the lease /locks/_one" in refusal(m, "cp", "-r", "/bound", "/b")
         assert "not UTF-8" in refusal(m, "mv", "/bytes", "/b")
-        assert refusal(m, "mv", "/fades", "/b").endswith("run: copse updatedir /fades/d\n")
+        assert refusal(m, "mv", "/fades", "/b").endswith(" updatedir /fades/d\n")
         m.ctl("updatedir", "/fades/d")
         for source in "/fades", "/lock", "/locks-2":
             m.ctl("mv", source, "/b" + source)
@@ -224,7 +247,7 @@ def test_lost_responses():
             words = "mv", "--replace", source, target
             with relay(m, lose) as through:
                 text = m.ctl(*through, "--debug", *words, status=4).stderr
-            assert text.endswith("the outcome is unknown: all or nothing was written. It is safe to run the command again\n"), text
+            assert text.endswith("the outcome is unknown: all or nothing was written. Look at the target before you run the command again\n")
             assert text.count("-X POST") == 1 and "before you repeat" not in text, text
             m.ctl(*words, status=status)
             assert delayed[0]().status == 412 and m.get(target + "/x") == "x"
@@ -284,15 +307,13 @@ def test_accounts_tls_and_proxy():
         assert (tree(m, "/b"), tree(m, "/a"), m.ask("GET", "/v2/keys/news?raw").body) == (wanted, None, b"\xff")
 
 
-def test_the_advised_grant_covers_the_whole_target():
+def test_a_target_that_the_user_may_not_read():
     with Member() as m:
-        for name in "/a/x", "/a/y":
-            m.put(name)
-        m.enable_accounts(ann=(["/*"], ["/other"]))
-        words = ["-u", "ann:annpw", "cp", "-r", "/a", "/b 1%"]
-        advice = m.ctl(*words, status=4).stderr.split("run: copse -u root ")[1]
-        m.ctl("-u", "root:rootpw", *shlex.split(advice))
+        m.put("/a/x")
+        m.enable_accounts(ann=(["/a", "/a/*", "/b/*"], ["/b", "/b/*"]))  # the least that the condition of the transaction needs
+        words = ["-u", "ann:annpw", "cp", "-r", "/a", "/b"]
         m.ctl(*words)
+        assert refusal(m, *words, status=4).endswith("such as /b/a\n")
 
 
 def test_other_servers_are_refused():

@@ -4,6 +4,7 @@
 own, with a name server on port 53; skipped where none can be made. Standard library and openssl; the client is $COPSE, or
 src/copse. With ETCDCTL=PROGRAM that one instead, to see that the expectations are its own."""
 import os
+import shlex
 import shutil
 import subprocess
 import sys
@@ -11,7 +12,9 @@ import tempfile
 
 from lib import harness
 from lib.harness import Skipped
+from lib.member import PATIENT, Member
 from lib.own_network import NameServer, own_network
+from lib.paste import AWKWARD, Shell, commands_in
 from system.ctl.mock_member import MockMember
 
 TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
@@ -53,6 +56,16 @@ def test_discovered_over_tls(scratch, names):
                 assert (got.returncode, got.stdout) == (0, "v\n"), (name, options, got)
             got = run("--no-sync", "--ca-file", authority, "--endpoints", "https://m1.example.test.:%d" % server.port, "get", "/k")
             assert (got.returncode == 0) == (name == "host"), (name, got)
+
+
+def test_advice_reaches_the_discovered_cluster(_, names):
+    with Member() as m, Shell() as shell:
+        names.records = {"_etcd-client._tcp.example.test": [(m.port, "m1.example.test")]}
+        said = shell.types("COPSE_DISCOVERY_SRV=example.test COPSE_INSECURE_DISCOVERY=1 " +
+                           shlex.join(["copse", *PATIENT, "member", "add", AWKWARD, "http://m2.example.test:2380"])).stderr
+        url = "http://m1.example.test:" + m.peer.rpartition(":")[2]
+        shell.types(commands_in(said)[-1].replace("ID URL", "default " + url))
+        assert [url] in [member["peerURLs"] for member in m.members()]
 
 
 def test_proxies(*_):

@@ -87,7 +87,8 @@ def test_more_than_one_transaction(m):
     m.ctl("history", "--keep", "1h", "--max-bytes", "1M", "/many")  # holds the deletion, but not the first step too
     advice = m.ctl("rollback", "--in-steps", "/many", status=4).stderr
     assert m.node("/many") is None
-    m.ctl(*re.search("`copse (.*)`", advice)[1].split())
+    m.ctl("history", *re.search("options (.*) of copse history, for the directory /many", advice)[1].split(), "/many")
+    assert "Commands for this cluster begin with: copse --endpoints " + m.url in advice
     done = m.ctl("rollback", "--in-steps", "/many")
     assert "4200 written" in done.stdout and "to go" in done.stderr and len(m.node("/many")["nodes"]) == 4200, done
 

@@ -126,6 +126,17 @@ def test_import_does_not_empty_a_directory_whose_keys_were_renamed(m):
         assert "would empty /r/odd" in m.ctl("import", "--delete", input=renamed, status=1).stderr and stored(m, "/r") == before
 
 
+def test_import_empties_a_directory_that_was_exported_empty(m):
+    before = {"/vacant/config/port": "1", "/vacant/version": "2"}
+    store(m, before)
+    m.ctl("mkdir", "/vacant/blocked")
+    for keys in with_odd_one("/vacant/blocked", "/vacant/config", "/vacant/version"):
+        exported = m.ctl("export", *keys).stdout
+        m.put("/vacant/blocked/stale")
+        m.ctl("import", "--delete", input=exported)
+        assert m.ctl("export", *keys).stdout == exported
+
+
 def test_import_writes_nothing_if_a_line_is_bad(m):
     store(m, {"/l/file": "1"})
     good = '{"key":"/l/a","value":"1"}', '{"key":"/l/z","value":"1"}'

@@ -11,8 +11,9 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, needs, run, wait_for
+from lib.harness import needs, run, wait_for
 from lib.member import environment
+from lib.paste import AWKWARD, Shell, commands_in
 from system.pull.machine import REPORT, Machine, content
 from system.rollout.machines import on_a_terminal
 
@@ -24,18 +25,18 @@ GIT = REPO + "; git init -q d; git -C d add a"
 
 
 class User:
-    """Types into a shell, in an empty directory and with an empty store."""
+    """Types into a shell, in an empty directory and with an empty store. The user's own lines name the server M."""
 
-    def __init__(self, m, setup):
+    def __init__(self, m, shell, setup):
+        self.shell = shell
         self.function = 'copse() { %s "$@"; }\n' % shlex.join(m.ctl_words())
-        self.home = tempfile.mkdtemp(dir=m.dir)
+        shell.home = tempfile.mkdtemp(dir=m.dir)
         for node in m.node("/").get("nodes", []):
             m.ctl("rm", "-r", node["key"])
         self.does(setup)
 
     def types(self, line):
-        return subprocess.run(["sh", "-ec", self.function + line], cwd=self.home, env=environment(), stdin=subprocess.DEVNULL,
-                              capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        return self.shell.types(self.function + line, status=None)
 
     def does(self, line):
         done = self.types(line)
@@ -55,35 +56,46 @@ class User:
 
 
 def test_commands_work_as_they_stand():
-    with Machine() as m:
-        for setup, mistake, goal in (
-            ("echo a >a.conf; echo b >b.conf", "copse push a.conf /site/", "copse push b.conf /site/b.conf; copse get /site/a.conf"),
-            ("echo a >a.conf", "copse push --dry-run a.conf /site/", "copse get /site/a.conf"),
-            ("echo a >a.conf; copse set /site b", "copse push --dry-run a.conf /site/", "copse get /site/a.conf"),
-            ("echo a >\"-it's \\$x\"", "copse push -- -it* '/my site/'", "copse pull '/my site' out; cmp ./-it* out/-it*"),
-            (YAML, "copse push --format raw app.yaml /site/", "copse pull /site out; cmp app.yaml out/app.yaml"),
-            (YAML, "copse push app.yaml /app.yaml", HAS_YAML),
-            (SPLIT, "copse push --format raw app.yaml /app.yaml", HAS_YAML),
-            ("head -c 10485754 /dev/zero >big", "copse push big /big", "copse pull /big out; cmp big out"),
-            (REPO + "; copse set /d/a/b 1; copse set /d/other 1", "copse push d /d", "copse push d /d; copse get /d/other"),
-            (REPO + "; copse set /top/d 1", "copse push . /top", "copse push . /top"),
-            (REPO + "; copse mkdir --ttl 900 /d", "copse push d /d", 'test -z "$(copse push d /d 2>&1 >/dev/null)"; copse get /d/a'),
+    name = "n=%s; " % shlex.quote(AWKWARD)
+    with Machine() as m, Shell() as shell:
+        for setup, push, goal in (
+            ("echo a >a.conf", 'a.conf "/$n/"', 'copse push a.conf "/$n/a.conf"'),
+            ('echo 1 >"$n"; copse set "/d/$n/b" 1; copse set /d/other 1', ". /d", "copse push . /d; copse get /d/other"),
+            ('mkdir "$n"; echo 1 >"$n/a"; copse set "/top/$n" 1', ". /top", "copse push . /top"),
+            (REPO + '; copse mkdir --ttl 900 "/$n"', 'd "/$n"', 'copse push d "/$n"; copse get "/$n/a"'),
         ):
-            user = User(m, setup)
-            user.follows(user.is_told(mistake, r": (copse .*)$"), goal)
+            user = User(m, shell, name + setup)
+            said = user.types(name + "copse push --dry-run " + push).stderr
+            assert said and not commands_in(said)
+            shell.pastes(user.types(name + "copse push " + push).stderr)
+            assert user.does(name + goal).stderr == ""
+        shell.pastes(on_a_terminal(m.ctl_words("push", shell.home, "/new/" + AWKWARD))[1])
+        m.ctl("history", "/new/" + AWKWARD)
+
+
+def test_no_deletion_is_advised_past_canaries_or_of_a_lock():
+    with Machine() as m, Shell() as shell:
+        user = User(m, shell, REPO + "; copse set /d/a/b 1")
+        refusal = "/d/a is a directory on the server, but a value in the source; nothing was written\n"
+        assert user.types("copse push --canary 1 d /d").stderr == refusal
+        assert m.ask("POST", "/v2/leases/d/a/_lock", "ttl=900").status < 300
+        assert user.types("copse push d /d").stderr == refusal
+        assert User(m, shell, REPO + "; copse set --ttl 900 /d/a/b 1").types("copse push d /d").stderr == refusal
 
 
 def add_options(rows):
     """The options of the message go where the command has %s."""
-    with Machine() as m:
+    with Machine() as m, Shell() as shell:
         for setup, command, goal in rows:
-            user = User(m, setup)
+            user = User(m, shell, setup)
             options = user.is_told(command % "", r";.*?((?: --format \w+| --[a-z-]+)+)")
             user.follows(command % options, goal)
 
 
 def test_options_mend_the_command():
     add_options((
+        (YAML, "copse push %s app.yaml /app.yaml", HAS_YAML),
+        (SPLIT, "copse push --format raw %s app.yaml /app.yaml", HAS_YAML),
         (YAML + "; copse set /app.yaml old", "copse push %s app.yaml /app.yaml", HAS_YAML),
         ("echo 'a: [' >app.yaml", "copse push %s app.yaml /app", "copse get /app"),
         ("echo '[1]' >app.yaml", "copse push %s app.yaml /app.yaml", HAS_YAML),
@@ -106,32 +118,30 @@ def test_options_mend_the_push_of_a_checkout():
 
 
 def test_parts_of_commands_lead_to_the_goal():
-    with Machine() as m:
+    with Machine() as m, Shell() as shell:
         for setup, mistake, pattern, then, goal in (
             ("echo a >a.conf; copse mkdir /site", "copse push a.conf /site/", r"push to (\S+);", "copse push a.conf %s", "copse get /site/a.conf"),
-            (SPLIT + "; touch out", "copse pull /app.yaml out", "push it again with (.*)", "copse push %s app.yaml /app.yaml", HAS_YAML),
+            (SPLIT + "; touch out", "copse pull /app.yaml out", "push it again with (--format raw)", "copse push %s --delete app.yaml /app.yaml", HAS_YAML),
             (SPLIT + "; copse pull /app.yaml out; copse push --format raw --delete app.yaml /app.yaml", "copse pull /app.yaml out",
              r"(\w+): is .* move the directory away", "mv %s old", HAS_YAML),
             ("echo '{a: [], b: 1}' >app.yaml", "copse push app.yaml /app", r"(--format \w+) .* new key", "copse push %s app.yaml /app.yaml", HAS_YAML),
             ("seq -f 'k%g: 1' 4097 >app.yaml", "copse push app.yaml /app.yaml", r"(--format \w+)", "copse push %s app.yaml /app.yaml", HAS_YAML),
-            ("echo A=1 >.env.prod", "copse push .env.prod /env", "replace that value with keys, give (.*)", "copse push %s .env.prod /env",
-             "copse get /env/A"),
             ("copse set /k v", "copse pull /k -", "run: (.*) KEY", "%s /k >out", "grep v out"),
             (SPLIT, "copse pull --layer /no /app.yaml out", r"name it with (\S+)", "copse pull --layer /no %s /no /app.yaml out", "test -d out"),
         ):
-            user = User(m, setup)
+            user = User(m, shell, setup)
             user.follows(then % user.is_told(mistake, pattern), goal)
 
 
-def test_no_command_is_advised_that_cannot_work():
-    with Machine() as m:
-        user = User(m, "head -c 10485755 /dev/zero >big")  # one byte more than set can send
+def test_no_other_command_is_advised_for_a_large_file():
+    with Machine() as m, Shell() as shell:
+        user = User(m, shell, "head -c 10000000 /dev/zero >big")  # set could send it, but has no dry run and no canaries
         assert user.is_told("copse push big /big", r"(?s)bytes\. (.*)") == "Compress or split the file; nothing was written\n"
 
 
 def test_a_slash_after_a_directory_gets_no_warning():
-    with Machine() as m:
-        User(m, REPO + ";" + YAML).follows("copse push d /d/; copse push app.yaml /app/", "copse get /d/a; copse get /app/port")
+    with Machine() as m, Shell() as shell:
+        User(m, shell, REPO + ";" + YAML).follows("copse push d /d/; copse push app.yaml /app/", "copse get /d/a; copse get /app/port")
 
 
 def test_an_edit_by_hand_is_undone_as_advised():

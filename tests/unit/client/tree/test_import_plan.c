@@ -68,10 +68,9 @@ static const struct {
     {FILE("/d/x", "1") ALL("/"), ROOT(HAS("/d", "1")), true, "delete /d@7|set /d/x"},
     {DIR("/d") ALL("/"), ROOT(HAS("/d", "1")), true, "delete /d@7|make /d"},
     {FILE("/d", "1") ALL("/"), ROOT(HAS_DIR("/d", HAS("/d/x", "1"))), false,
-     "line 1: on the server /d is a directory; delete it, or use --delete, which deletes every key "
-     "that the input lacks"},
+     "line 1: on the server /d is a directory, but the input needs a file there"},
     {FILE("/a", "") FILE("/d/x", "1"), ROOT(HAS("/a", "") "," HAS("/d", "1")), true,
-     "line 2: on the server /d is a file; delete it"},
+     "line 2: on the server /d is a file, but the input needs a directory there"},
     /* a server that lists in another order */
     {FILE("/a", "1") FILE("/b", "1") FILE("/c", "1") FILE("/d", "1"),
      ROOT(HAS("/d", "1") "," HAS("/a", "1") "," HAS("/c", "2") "," HAS("/b", "1")), false,

@@ -1,0 +1,155 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""Advised commands are pasted beside a second server. They must reach the server of the message, and show no password.
+
+The advice of push is in tests/system/push/advice.py."""
+import pathlib
+import shlex
+import sys
+
+from lib.background import Background
+from lib.harness import run, wait_for
+from lib.member import PATIENT, Member, environment, free_url
+from lib.paste import AWKWARD, Shell, commands_in
+from lib.ports import refusing_port
+from system.push.sending import behind_tls_proxy
+from system.rollout.machines import on_a_terminal
+
+KEY = "/" + AWKWARD
+
+
+def make_expiring_directory(m):
+    m.ctl("setdir", "--ttl", "900", KEY)
+    m.ctl("set", KEY + "/k", "1")
+
+
+def test_grants(shell):
+    with Member() as m:
+        m.put("/shut/k")
+        m.put("/shut/other")
+        m.put("/pulled/k")
+        m.enable_accounts()
+        m.ctl("user", "add", "--", "-%s:pw" % AWKWARD)
+        for words in (["set", KEY, "1"], ["ls", "-r", "/shut"], ["cp", "-r", "/shut", "/b 1%"], ["rm", "-r", "/shut/"],
+                      ["backup", m.dir + "/backup"], ["pull", "/pulled", m.dir + "/pulled"]):
+            words = ["-u", "-%s:pw" % AWKWARD, *words]
+            if "cp" in words:  # one grant must cover all keys of the target
+                m.ctl("user", "grant", "--read", words[-1], "--", "-" + AWKWARD)
+            said = m.ctl(*words, status=4).stderr
+            assert "all keys" in said and ":pw" not in said
+            shell.pastes(said, typed="rootpw")
+            m.ctl(*words)
+
+
+def test_a_user_that_exists(shell):
+    with Member() as m:
+        m.enable_accounts()
+        m.ctl("user", "add", AWKWARD + ":old")
+        grant, passwd = commands_in(m.ctl("user", "add", "--generate", "--write", KEY, AWKWARD, status=1).stderr)
+        shell.types(grant, typed="rootpw")
+        password = shell.types(passwd, typed="rootpw").stdout.split()[-1]
+        m.ctl("-u", AWKWARD + ":" + password, "set", KEY, "1")
+
+
+def test_open_guests(shell):
+    with Member() as m:
+        m.put("/k")
+        m.ctl("user", "add", "root:rootpw")
+        for said in m.ctl("auth", "enable").stderr, m.ctl("status", status=None).stderr:
+            assert m.get("/k") == "x"
+            shell.pastes(said[said.index("Warning: whoever"):], typed="rootpw")
+            assert m.ask("GET", "/v2/keys/k").status == 401
+            m.ctl("-u", "root:rootpw", "role", "grant", "--path", "/*", "--readwrite", "guest")
+
+
+def test_each_way_to_name_the_cluster(shell):
+    with Member() as m:
+        for way in ("copse --endpoints %s", "COPSE_ENDPOINTS=%s copse", "COPSE_ENDPOINTS= ETCDCTL_PEERS=%s copse",
+                    "COPSE_ENDPOINTS= copse -C %s", "etcdctl --endpoints %s"):
+            make_expiring_directory(m)
+            line = way % m.url + " " + shlex.join([*PATIENT, "mv", "--replace", KEY, "/moved"])
+            shell.pastes(shell.types(line, status=1).stderr)
+            shell.types(line)
+
+
+def test_tls_and_a_password_file(shell):
+    m, proxy, over_tls = behind_tls_proxy()
+    with m, proxy:
+        make_expiring_directory(m)
+        m.enable_accounts()
+        file = pathlib.Path(m.dir, AWKWARD)
+        file.write_text("rootpw", encoding="ascii")
+        words = [*over_tls, "-u", "root", "--password-file", str(file), "cp", "-r", KEY, "/copy"]
+        said = m.ctl(*words, status=1).stderr
+        assert "--no-sync" in said and "rootpw" not in said
+        shell.pastes(said)
+        m.ctl(*words)
+
+
+def test_history(shell):
+    with Member() as m:
+        shell.pastes(m.ctl("history", KEY, status=4).stderr)
+        m.ctl("history", KEY)
+
+
+def test_members(shell):
+    with Member() as m:
+        shell.pastes(m.ctl("member", "add", AWKWARD, "http://127.0.0.2:%d" % m.port).stderr)
+        assert len(m.members()) == 1
+        m.ctl("member", "add", "m2", free_url())
+        done = wait_for(lambda: (done := m.ctl("status", status=None)) and "copse member remove" in done.stdout and done, "the remedy")
+        start, = commands_in(done.stderr)
+        remedy, = commands_in(done.stdout)
+        shell.types(start + remedy.removeprefix("copse"))
+        assert len(m.members()) == 1
+
+
+def test_no_password_is_printed(shell):
+    host = "127.0.0.1:%d" % refusing_port()
+    lists = ("http://kim:sesame@" + host, "http://kim:sesame,sesame@" + host, "kim:sesame@" + host, "http://%s?password=sesame" % host,
+             "http://%s/sesame@%s" % (host, host))
+    with Member() as m:
+        lines = ["--debug --endpoints '%s' %s" % (urls, command) for urls in lists for command in ("get /k", "status")]
+        lines += ["-ukim:sesame get /k", "get -ukim:sesame /k", "get /k --password=sesame",
+                  "--endpoints %s member add m2 http://kim:sesame@%s/path" % (m.url, host),
+                  "--endpoints %s user passwd --generate kim:sesame" % m.url]
+        for line in lines:
+            for program in "copse ", "etcdctl ":
+                done = shell.types(program + line, status=None)
+                assert done.returncode != 0 and "sesame" not in done.stdout + done.stderr, done
+        assert "sesame" not in m.ctl("--debug", "user", "add", "kim:sesame").stderr
+        said = m.ctl("--endpoints", m.url + "/?token=sesame", "history", KEY, status=4).stderr
+        assert "sesame" not in said and "invalid endpoint" in shell.pastes(said, status=1).stderr
+
+
+def test_nothing_unexamined_is_to_be_deleted(_):
+    with Member() as m:
+        m.put("/locks/other")
+        with Background(m.ctl_words("register", "/locks", "1")) as register, Background(m.ctl_words("lock", "/locks", "--", "true")) as lock:
+            register.says("is not a lease. Waiting until it has gone")
+            lock.says("not a lock. Waiting until it has gone")
+        for words in ["rm", "/locks/old-*"], ["set", "/locks/other/k", "1"]:
+            assert "copse rm" not in m.ctl(*words, status=4).stderr
+
+
+def test_only_options_that_the_command_takes_are_advised(shell):
+    for line, status in ("restore --address a", 2), ("init --host a", 1), ("--host a init", 2), ("verify --endpionts a", 2):
+        said = shell.types("copse " + line, status=status).stderr
+        assert "unknown option" in said and "--endpoints" not in said
+    for line in "--json get /k", "--no-sync --json get /k":
+        said = shell.types("copse " + line, status=2).stderr
+        assert "-o json" in said and "copse help options" in said
+    assert "--data-dir" in shell.types("copse --datadir backup", status=2).stderr
+
+
+def test_a_person_is_told_that_timeout_ends_no_watch(_):
+    with Member() as m:
+        words = ["watch", "--timeout", "100s", "--after-index", str(m.put("/k")), "/k"]
+        m.put("/k")
+        assert "add --wait" in on_a_terminal(m.ctl_words(*words), env=environment())[1]
+        assert on_a_terminal(m.ctl_words(*words, "--wait", "1h"), env=environment())[1] == "x\n"
+        assert m.ctl(*words).stderr == ""
+
+
+if __name__ == "__main__":
+    sys.exit(run(jobs=2, each=Shell))
