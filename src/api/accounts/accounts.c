@@ -8,12 +8,13 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/proto/open_guest.h"
 #include "data/codec/command.h"
 #include "data/store/read.h"
 
 #include <stdlib.h>
 
-#define GUEST_IS_ROOT "299 copse \"" GRANT_OPEN_GUEST_EFFECT ": " GRANT_OPEN_GUEST_REMEDY "\""
+#define GUEST_IS_ROOT "299 copse \"" OPEN_GUEST_WARNING "\""
 
 static const struct accounts *accounts_of(const struct api_call *call)
 {
@@ -382,8 +383,8 @@ static void warn_of_guest(const struct proposal *p, struct api_reply *reply)
     if (!grant_guest_is_root(p->account.after))
         return;
     reply->warning = GUEST_IS_ROOT;
-    log_warn("auth.guest_is_open", LOG_S("effect", GRANT_OPEN_GUEST_EFFECT),
-             LOG_S("do", GRANT_OPEN_GUEST_REMEDY));
+    log_warn("auth.guest_is_open", LOG_S("effect", OPEN_GUEST_EFFECT),
+             LOG_S("do", OPEN_GUEST_REMEDY));
 }
 
 static void done(const struct api_write *write, struct api_reply *reply)

@@ -5,6 +5,7 @@
 #include "api/status/diagnosis.h"
 #include "api/status/metrics.h"
 #include "base/json/jsonw.h"
+#include "base/proto/open_guest.h"
 #include "cluster/membership/initial_cluster.h"
 #include "data/store/read.h"
 
@@ -143,7 +144,7 @@ static void status_handle(const struct api_call *call, struct api_result *out)
     add_number(b, "featureLevel", level != 0 ? level : REPORT_UNKNOWN);
     /* This is no problem, because some clusters are meant to be open. */
     if (grant_guest_writes_all(version_accounts(view_version(call->view))))
-        add_text(b, "warning", GRANT_OPEN_GUEST_EFFECT ": " GRANT_OPEN_GUEST_REMEDY);
+        add_text(b, "warning", OPEN_GUEST_WARNING);
     buf_lit(b, "}\n");
     out->reply.status = 200;
     out->reply.type = API_TYPE_JSON;

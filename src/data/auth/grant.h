@@ -37,7 +37,3 @@ bool grant_allows(const struct accounts *a, const struct caller *c, const struct
 bool grant_guest_is_root(const struct accounts *a);
 /* Whether authentication is enabled, and yet a request without a password may write every key. */
 bool grant_guest_writes_all(const struct accounts *a);
-
-/* What users are told in both cases. */
-#define GRANT_OPEN_GUEST_EFFECT "whoever sends no password may read or write every key"
-#define GRANT_OPEN_GUEST_REMEDY "run copse -u root role revoke --path '/*' --readwrite guest"

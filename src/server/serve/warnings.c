@@ -4,6 +4,7 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/proto/open_guest.h"
 #include "base/shell_word.h"
 #include "data/auth/grant.h"
 #include "storage/disk/datadir.h"
@@ -190,8 +191,8 @@ void warnings_on_catch_up(struct warnings *w)
                  LOG_S("effect", "whoever reaches the client port may read or write every key"),
                  LOG_S("do", "set a password, as server.md describes"));
     if (grant_guest_writes_all(accounts))
-        log_warn("auth.guest_is_open", LOG_S("effect", GRANT_OPEN_GUEST_EFFECT),
-                 LOG_S("do", GRANT_OPEN_GUEST_REMEDY));
+        log_warn("auth.guest_is_open", LOG_S("effect", OPEN_GUEST_EFFECT),
+                 LOG_S("do", OPEN_GUEST_REMEDY));
     warn_of_peer_port(w, has_accounts);
 }
 
