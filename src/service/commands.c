@@ -53,7 +53,8 @@ static int lock(struct host *h)
 
 static void print_failure(struct host *h, const struct subcommand *c)
 {
-    fprintf(stderr, "copse: %s: %s\n%s", h->command, h->err.text, buf_cstr(&h->advice));
+    fprintf(stderr, "copse: %s: ", h->command);
+    host_print_error(h);
     if (!h->has_changed && c->can_refuse)
         fputs("Nothing was changed.\n", stderr);
     else if (c->can_refuse && h->unit.activity != UNIT_RUNNING)

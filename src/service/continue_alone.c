@@ -188,15 +188,14 @@ static void print_next_steps(const struct host *h)
     const struct options *o = &h->options;
     const struct command_member *self = find_self(h);
     bool has_moved = host_has_address(h) && peers_find_own(&h->data.members, h) != self;
-    struct buf text = {0};
+    struct buf text = {0}, words = {0};
 
     buf_printf(&text, "%s is now the only member, and takes writes.\n", o->name);
     if (has_moved) {
         buf_lit(&text, "The cluster still has its old address. Next, run on your computer:\n");
-        host_add_client(&text, span_of(o->advertise_client_urls));
-        buf_printf(&text, " member update %" PRIx64 " ", self->id);
-        shell_word(&text, span_of(o->initial_advertise_peer_urls));
-        buf_char(&text, '\n');
+        buf_printf(&words, "member update %" PRIx64, self->id);
+        host_add_command(&text, span_of(o->advertise_client_urls), buf_cstr(&words),
+                         span_of(o->initial_advertise_peer_urls));
     }
     buf_printf(
         &text,
@@ -205,6 +204,7 @@ static void print_next_steps(const struct host *h)
         has_moved ? "Then" : "Next,");
     shell_word(&text, own_url(h));
     puts(buf_cstr(&text));
+    buf_fini(&words);
     buf_fini(&text);
 }
 

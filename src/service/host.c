@@ -1,9 +1,11 @@
 #include "service/host.h"
 
 #include "base/clock.h"
+#include "base/hide_passwords.h"
 #include "base/mem.h"
 #include "base/proto/peer_url.h"
 #include "base/shell_word.h"
+#include "client/common/advised_command.h"
 #include "service/old_data.h"
 #include "service/systemctl.h"
 #include "service/unit_text.h"
@@ -35,10 +37,15 @@ int host_advise(struct host *h, const char *format, ...)
     return h->err.code;
 }
 
-void host_add_client(struct buf *out, struct span endpoints)
+void host_add_command(struct buf *out, struct span endpoints, const char *words, struct span last)
 {
-    buf_lit(out, "  copse --no-sync --endpoints ");
-    shell_word(out, endpoints);
+    struct command_start start = {.program = "copse"};
+
+    buf_lit(&start.cluster, " --no-sync --endpoints ");
+    shell_word(&start.cluster, endpoints);
+    buf_lit(out, "  ");
+    advised_command_add(out, &start, words, last);
+    buf_fini(&start.cluster);
 }
 
 /* On another host, a loopback URL would reach another server. */
@@ -48,8 +55,19 @@ int host_advise_rescue(struct host *h)
 
     host_advise(h, "First save them with copse backup, %s:",
                 peer_url_is_loopback(urls) ? "on this host" : "on your computer");
-    host_add_client(&h->advice, span_of(urls));
-    return host_advise(h, " backup rescue.jsonl");
+    host_add_command(&h->advice, span_of(urls), "backup", SPAN("rescue.jsonl"));
+    return h->err.code;
+}
+
+/* An error of the settings may quote a URL. */
+void host_print_error(struct host *h)
+{
+    struct buf text = {0};
+
+    buf_printf(&text, "%s\n%s", h->err.text, buf_cstr(&h->advice));
+    hide_passwords(&text);
+    fputs(buf_cstr(&text), stderr);
+    buf_fini(&text);
 }
 
 int host_point_to_manual(struct host *h)

@@ -33,10 +33,13 @@ struct host {
 #define HOST_REFUSE(h, ...) err_set(&(h)->err, ERR_FOREIGN, __VA_ARGS__)
 /* Adds a line below the error, and returns the code of that error. */
 int host_advise(struct host *h, const char *format, ...) CP_PRINTF(2, 3);
-/* Appends the start of a client command that reaches only ENDPOINTS, whatever the shell has set. */
-void host_add_client(struct buf *out, struct span endpoints);
+/* Appends a line with a client command that reaches only ENDPOINTS, whatever the shell has set.
+ * WORDS is ready for the shell, and LAST gets quoted. */
+void host_add_command(struct buf *out, struct span endpoints, const char *words, struct span last);
 /* Adds how to save the keys that the running server has in memory. */
 int host_advise_rescue(struct host *h);
+/* Prints the error and the lines below it. */
+void host_print_error(struct host *h);
 /* Adds where the manual has the steps for a host on which these commands cannot work. */
 int host_point_to_manual(struct host *h);
 

@@ -43,19 +43,19 @@ static void list_endpoints(const struct host *h, const struct remote_members *cl
 static int advise_change(struct host *h, const struct remote_members *cluster, const char *verb,
                          const char *who, struct span urls)
 {
-    struct buf endpoints = {0};
+    struct buf endpoints = {0}, words = {0};
 
     list_endpoints(h, cluster, &endpoints);
     if (endpoints.len == 0) /* this is refused until the user fills it in */
         buf_lit(&endpoints, "http://HOST:PORT");
-    host_add_client(&h->advice, buf_as_span(&endpoints));
-    buf_printf(&h->advice, " member %s ", verb);
-    shell_word(&h->advice, span_of(who));
+    buf_printf(&words, "member %s", verb);
     if (urls.len > 0) {
-        buf_char(&h->advice, ' ');
-        shell_word(&h->advice, urls);
+        buf_char(&words, ' ');
+        shell_word(&words, span_of(who));
     }
-    buf_char(&h->advice, '\n');
+    host_add_command(&h->advice, buf_as_span(&endpoints), buf_cstr(&words),
+                     urls.len > 0 ? urls : span_of(who));
+    buf_fini(&words);
     buf_fini(&endpoints);
     return h->err.code;
 }

@@ -90,11 +90,12 @@ int service_disable(struct host *h, const struct opts *o CP_UNUSED)
     host_end_changes();
     if (!is_suspect)
         has_settings = host_read_settings(h) == 0;
-    if (has_settings && host_read_data(h) == 0)
+    if (has_settings && host_read_data(h) == 0) {
         print_last_write(h);
-    else
-        fprintf(stderr, "Warning: its last write is unknown: %s\n%s", h->err.text,
-                buf_cstr(&h->advice));
+    } else {
+        fputs("Warning: its last write is unknown: ", stderr);
+        host_print_error(h);
+    }
     return 0;
 }
 

@@ -58,7 +58,9 @@ class Host:
     def paste(self, message):
         """Runs the client commands that MESSAGE advises, unchanged, in a shell that is set to this server, which must not change."""
         before = self.until("member list")
-        for line in re.findall(r"^  (copse --.*)", message, re.M):
+        lines = re.findall(r"^  (copse (?!service).*)", message, re.M)
+        assert lines, message
+        for line in lines:
             script = "export COPSE_ENDPOINTS=http://%s:2379; %s" % (self.address, line)
             wait_for(lambda script=script: self.lan.sh(script).returncode == 0, line, pause_s=0.2)
         assert self.until("member list") == before

@@ -198,6 +198,14 @@ def test_settings_and_directories(site):
     host.refuses("set-aside", "systemd cannot run copse with the settings of copse.service")
 
 
+def test_no_error_shows_a_password(site):
+    host = site.host()
+    host.set("COPSE_JOIN=http://kim:sesame@10.0.0.250:x")
+    for words in "show", "disable", "set-aside":
+        said = host.sh("copse service " + words).stderr
+        assert "@10.0.0.250" in said and "sesame" not in said
+
+
 def test_a_running_server_whose_files_are_gone(site):
     """Its memory has the only copy of the keys."""
     host = site.server()
