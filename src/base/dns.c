@@ -72,6 +72,7 @@ static bool read_record(struct reader *r, bool *is_service, struct dns_service *
     *is_service = type == ns_t_srv;
     if (!skip(r, bytes))
         return false;
+    data.end = r->at;
     return !*is_service ||
            (skip(&data, 4) && read_u16(&data, &s->port) && read_name(&data, s->host));
 }
