@@ -112,9 +112,12 @@ def test_no_room_for_bodies():
 
 
 def fill(m):
+    def is_full(size):
+        renew_trials(m)
+        return m.ask("PUT", "/v2/keys/fill/%d?raw" % next(names), "v" * size).status == 507
     names = itertools.count(m.index())
     for size in 200000, 5000, 100, 0:
-        wait_for(lambda: m.ask("PUT", "/v2/keys/fill/%d?raw" % next(names), "v" * size).status == 507, "no limit", pause_s=0.001)
+        wait_for(lambda: is_full(size), "no limit", pause_s=0.001)
 
 
 def test_no_room_for_data():
