@@ -7,7 +7,7 @@ compare: each of them is there.
 import http.client
 import json
 import sys
-import threading
+from concurrent.futures import ThreadPoolExecutor
 
 WRITERS = 16
 
@@ -40,12 +40,8 @@ def writer(number, port, acked, cut):
 
 def write(port, path):
     cut = []
-    with open(path, "w", encoding="ascii") as acked:
-        threads = [threading.Thread(target=writer, args=(n, port, acked, cut)) for n in range(WRITERS)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join()
+    with open(path, "w", encoding="ascii") as acked, ThreadPoolExecutor(WRITERS) as pool:
+        list(pool.map(lambda number: writer(number, port, acked, cut), range(WRITERS)))
     print("\n".join(cut[:10]), end="\n" if cut else "")
     sys.exit(bool(cut))
 

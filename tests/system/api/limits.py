@@ -15,7 +15,7 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, answer_of, ended, head_of, open_watch, read_until, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, answer_of, ended, head_of, open_watch, read_until, run, wait_for
 from lib.member import Member
 from system.api.compare import same
 from system.api.forms import DRAIN, FORM, FORM_TYPE, error
@@ -199,7 +199,7 @@ def test_replies_in_little_memory():
                 f.write("67108864\n")
         prefix = ("unshare", "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', d)
         if subprocess.run(prefix + ("true",), capture_output=True).returncode != 0:
-            return  # may not make one look like that
+            raise Skipped("no mount namespace in which to fake a cgroup")
         with Member(prefix=prefix) as s, s.connect(receive_bytes=4096) as first:
             s.put("/done")
             s.put("/escaped", "\x01" * 3000000)  # six bytes of JSON each

@@ -5,7 +5,7 @@ import shutil
 import socket
 import sys
 
-from lib.harness import PATIENCE_S, head_of, run
+from lib.harness import PATIENCE_S, Skipped, head_of, run
 from lib.member import Member
 from lib.ports import free_port
 
@@ -49,7 +49,7 @@ def test_a_wildcard_is_both_families():
 
 def test_the_other_family_may_be_taken():
     if not has_ipv6():
-        return
+        raise Skipped("this host has no IPv6")
     with socket.socket(socket.AF_INET6) as other:
         other.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY, 1)
         port = free_port()

@@ -208,7 +208,7 @@ def few_threads(top):
 
 def test_a_limit_of_threads_is_named():
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
-        return  # it has threads of its own
+        raise Skipped("a sanitizer has threads of its own")
     with tempfile.TemporaryDirectory() as top, open(os.environ["COPSE"], "rb") as program:
         # The sources may be where only root can look.
         done = subprocess.run(["/proc/self/fd/%d" % program.fileno(), "serve", "--data-dir", top + "/d"], capture_output=True, text=True,
@@ -233,7 +233,7 @@ def test_no_advice_takes_the_directory_of_another_user():
         for name in "etcd", "etcd/default", "open":
             said = advice(ETCD_DATA_DIR=top + "/" + name)
             assert "belongs to another user" in said and "chown" not in said, said
-        assert "chown -R" in advice(ETCD_DATA_DIR=top + "/restored")
+        assert "must own the data directory" in advice(ETCD_DATA_DIR=top + "/restored")
 
         os.makedirs(top + "/own/proxy/cluster.d")
         subprocess.run(["chown", "-R", str(NOBODY), top + "/own"], check=True)
@@ -255,7 +255,7 @@ def forbid_clone3():
 
 def test_a_seccomp_filter_is_named():
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
-        return  # it has threads of its own
+        raise Skipped("a sanitizer has threads of its own")
     m = Member(preexec_fn=forbid_clone3)
     try:
         m.launch()
