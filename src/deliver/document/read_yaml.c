@@ -114,12 +114,12 @@ static bool check_node(struct reader *r, struct totals *n, const yaml_char_t *an
     if (span_eq(tag, SPAN(RESET_TAG)))
         return r->out->is_layer || document_refuse(r->out, RESET_TAG " works only in a layer");
     /* Quotes are right for a password such as !abc, but would deliver "!secret db" as text.
-     * A lone ! begins a command of the shell. */
+     * A lone ! begins a command of the shell. The message must not show that password. */
+    if (is_empty || tag.len == 1)
+        return document_refuse(r->out, "unknown tag; text that begins with ! needs quotes");
     return document_refuse_text(r->out, "unknown tag ", tag,
-                                is_empty || tag.len == 1
-                                    ? "; text that begins with ! needs quotes"
-                                    : "; copse cannot resolve it, so write the value itself, "
-                                      "and encrypt a secret with age");
+                                "; copse cannot resolve it, so write the value itself, "
+                                "and encrypt a secret with age");
 }
 
 static bool check_event(struct reader *r, struct totals *n, const yaml_event_t *e)

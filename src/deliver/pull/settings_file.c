@@ -36,7 +36,12 @@ static bool refuse_name(struct settings_file *file, struct span name)
     const char *nearest = NULL;
     unsigned least = SPELLING_BYTES;
     struct buf hint = {0};
+    struct span rest = name;
 
+    /* Without the space after its colon, a name includes the value, which may have a password. */
+    name = span_cut(&rest, ':');
+    if (rest.len > 0)
+        return document_refuse_text(&file->document, "put a space after the colon of ", name, "");
     for (size_t i = 0; i < CP_COUNT(arguments); i++)
         consider(name, arguments[i], &nearest, &least);
     for (size_t i = 0; i < file->machine.count; i++)

@@ -161,7 +161,7 @@ def test_bad_input_gets_key_and_line(r):
         ("b.yaml", "a: {?x: 1}", ":1: inside [] or {}"),
         ("b.yaml", "a: &an:chor value", ":1: the name of an anchor"),
         ("b.yaml", "a: !secret x", ':1: unknown tag "!secret"; copse cannot resolve it, so write the value itself'),
-        ("b.yaml", "a: !hunter2", ':1: unknown tag "!hunter2"; text that begins with ! needs quotes'),
+        ("b.yaml", "a: !hunter2", ':1: unknown tag; text that begins with ! needs quotes'),
         ("b.yaml", "".join("%%TAG !t%d! x\n" % i for i in range(40000)) + "---\na: 1", ":65: more than 64 %TAG lines"),
         ("b.yaml", "a: &a " + "[" * 100000, ":1: more than 1024 levels"),
         ("b.yaml", "a: [!reset x]", ":1: !reset must follow a name"),
@@ -280,6 +280,15 @@ def test_warnings_go_to_a_terminal_or_once_to_the_log(r):
             r.store({"keys/y": value})
             wait_for(lambda v=value: v.encode() in content(r.dest), "no round")
         assert pull.text().count("Warning") == 1
+
+
+def test_errors_and_reports_show_no_password(r):
+    r.store({"a.yaml": "password: !sesame"})
+    said = r.fails(1, "needs quotes", "--typed", "--format", "json", "--report", "@/report", "@/a.yaml")
+    assert "sesame" not in said + r.member.get(r.key + "/report")
+    for text, message in ("password: !sesame", "needs quotes"), ("{username:kim:sesame}", 'put a space after the colon of "username"'):
+        (r.home / "pull.yaml").write_text(text)
+        assert "sesame" not in r.fails(1, message, "--config-file", "pull.yaml", "@/a.yaml")
 
 
 if __name__ == "__main__":
