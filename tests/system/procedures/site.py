@@ -53,7 +53,8 @@ def has_timer(host):
 
 def has_worked(done):
     """`copse status` also exits with 5 if its only complaint is an even number of members. An operator reads that, and goes on."""
-    only_even = r"\d of \d members up; (?!no leader).*\n\n(.+\n)+(\nfeature level \d+\n)?\n\d members survive no more failures.*\n.*\n"
+    only_even = (r"\d of \d members up; (?!no leader).*\n\n(.+\n)+(\nfeature level \d+\n)?\n\d members survive no more failures.*\n.*\n"
+                 r"(Commands for this cluster begin with: .*\n)?")
     return done.returncode == 0 or done.returncode == 5 and re.fullmatch(only_even, done.stdout) is not None
 
 
