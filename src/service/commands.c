@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -79,6 +80,7 @@ static enum exit_status run(struct session *s, const struct opts *o, const struc
 
     setvbuf(stdout, NULL, _IOLBF, 0); /* an interruption must not hide what is done */
     umask(022);
+    unsetenv("SYSTEMD_COLORS"); /* our errors quote those of systemctl */
     h->command = command;
 
     int rv = check_system(h);

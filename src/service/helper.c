@@ -30,7 +30,6 @@ static const char ending[] = "Type=oneshot\n"
                              "StandardError=journal\n"
                              "Environment=" HELPER_VARIABLE "=";
 
-/* Like systemd, this passes over a drop-in that is a link to nothing. */
 static int copy_file(struct buf *copy, const char *path, const char *variables, struct err *e)
 {
     struct buf text = {0};
@@ -38,7 +37,7 @@ static int copy_file(struct buf *copy, const char *path, const char *variables, 
 
     unit_text_copy(copy, buf_as_span(&text), variables);
     buf_fini(&text);
-    return rv == 0 || rv == -ENOENT ? 0 : err_sys(e, -rv, "read %s", path);
+    return rv == 0 ? 0 : err_sys(e, -rv, "read %s", path);
 }
 
 /* Each file is read by itself, because a section ends with its file. */

@@ -156,6 +156,8 @@ def drop_ins_are_read_as_systemd_does():
     write("m1", DROP_INS + "/'a $b.conf'", "[Service]\nEnvironment=COPSE_DATA_DIR=/var/lib/copse/used\n")
     write("m1", DROP_INS + "/c.conf", "Environment=COPSE_DATA_DIR=/var/lib/copse/ignored\n")
     on("m1", "cd %s && ln -s /dev/null masked.conf && ln -s /missing dangling.conf" % DROP_INS)
+    assert "Nothing was changed" in refuses("m1", "restore rescue.jsonl", "dangling.conf")  # systemctl disable would fail
+    on("m1", "rm %s/dangling.conf" % DROP_INS)
     assert "/var/lib/copse/used/old-" in on("m1", "SYSTEMD_COLORS=1 " + RESTORE_RESCUED)
     clean("m1")
 
