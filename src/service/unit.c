@@ -123,6 +123,26 @@ static bool is_link(const char *path)
     return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
+/* A link to a file that systemd finds anyway does not count. It even keeps systemctl from enabling
+ * the unit. */
+static bool is_installed_by_link(const char *name)
+{
+    static const char *const prefixes[] = {"", "/usr", "/usr/local"};
+    char path[PATH_MAX];
+    struct stat linked, found;
+
+    snprintf(path, sizeof(path), UNIT_DIR "/%s", name);
+    if (!is_link(path) || stat(path, &linked) != 0)
+        return false;
+    for (size_t i = 0; i < CP_COUNT(prefixes); i++) {
+        snprintf(path, sizeof(path), "%s/lib/systemd/system/%s", prefixes[i], name);
+        if (stat(path, &found) == 0 && found.st_dev == linked.st_dev &&
+            found.st_ino == linked.st_ino)
+            return false;
+    }
+    return true;
+}
+
 /* Removes the links by which other units want this one. */
 static int remove_wants(const char *name, struct err *e)
 {
@@ -143,11 +163,7 @@ static int remove_wants(const char *name, struct err *e)
  * remove too. If we put it back afterwards, an interruption could still lose it. */
 static int disable(const char *name, struct err *e)
 {
-    char *path = mem_printf(UNIT_DIR "/%s", name);
-    bool is_linked = is_link(path);
-
-    mem_free(path);
-    if (!is_linked)
+    if (!is_installed_by_link(name))
         return SYSTEMCTL(NULL, e, "disable", "--now", name);
 
     int rv = remove_wants(name, e);
