@@ -172,6 +172,11 @@ static int show_help(const struct session *s, const struct ctl_command *group,
     return show(&help);
 }
 
+static void point_to_options(const struct session *s)
+{
+    fprintf(stderr, "`%s help options` lists the options.\n", s->program);
+}
+
 /* GROUP and C are as for show_help. */
 static int wrong_usage(const struct session *s, struct buf *why, const struct ctl_command *group,
                        const struct ctl_command *c)
@@ -183,7 +188,7 @@ static int wrong_usage(const struct session *s, struct buf *why, const struct ct
     }
     session_fail_text(buf_cstr(why), EXIT_ARGUMENTS);
     if (s->group[0] == '\0' && s->command[0] == '\0')
-        fprintf(stderr, "`%s help options` lists the options.\n", s->program);
+        point_to_options(s);
     else
         session_point_to_help(s);
     return EXIT_ARGUMENTS;
@@ -320,9 +325,10 @@ int ctl_main(int argc, char **argv)
 
     if (!is_valid && global.unknown != NULL && !session_is_etcdctl(&s) &&
         !command_line_is_near_global(global.unknown)) {
-        wrong_usage(&s, &why, NULL, NULL);
         /* The status is that of a server with a wrong flag, as without the command. */
-        status = EXIT_CONNECTION;
+        status = (int)session_fail_text(buf_cstr(&why), EXIT_CONNECTION);
+        if (!command_line_means_endpoints(global.unknown))
+            point_to_options(&s);
     } else if (!is_valid) {
         status = wrong_usage(&s, &why, NULL, NULL);
     } else if (global.version) {
