@@ -234,7 +234,7 @@ def test_a_rollback_depends_on_the_fence(m):
 
 def test_an_index_in_the_place_of_the_key_is_explained(m):
     for words, status in (["86"], 4), (["86", "/web"], 1):
-        assert "`copse rollback --change 86 KEY`" in m.ctl("rollback", *words, status=status).stderr
+        assert "name the key, and add --change 86 " in m.ctl("rollback", *words, status=status).stderr
 
 
 def test_the_search_for_an_effect_has_a_limit(m):
