@@ -15,7 +15,7 @@ int durable_file_close(int fd)
     return close(fd) != 0 && rc == 0 ? -errno : rc;
 }
 
-static int sync_parent(int dir, const char *path, struct err *e)
+int durable_file_sync_parent(int dir, const char *path)
 {
     size_t end = strlen(path);
 
@@ -31,6 +31,13 @@ static int sync_parent(int dir, const char *path, struct err *e)
     int rc = fd < 0 ? -errno : durable_file_close(fd);
 
     buf_fini(&parent);
+    return rc;
+}
+
+static int sync_if_supported(int dir, const char *path, struct err *e)
+{
+    int rc = durable_file_sync_parent(dir, path);
+
     if (rc == 0 || rc == -EINVAL) /* some network file systems cannot sync a directory */
         return 0;
     return err_sys(e, -rc, "sync the directory of %s", path);
@@ -66,7 +73,14 @@ int durable_file_replace(int dir, const char *path, struct span bytes, mode_t mo
     if (rc != 0)
         (void)unlinkat(dir, draft.ptr, 0); /* otherwise the next attempt removes it */
     buf_fini(&draft);
-    return rc != 0 ? err_sys(e, -rc, "write %s", path) : sync_parent(dir, path, e);
+    return rc != 0 ? err_sys(e, -rc, "write %s", path) : sync_if_supported(dir, path, e);
+}
+
+int durable_file_rename(int dir, const char *from, const char *to, struct err *e)
+{
+    if (renameat(dir, from, dir, to) != 0)
+        return err_sys(e, errno, "rename %s to %s", from, to);
+    return sync_if_supported(dir, to, e);
 }
 
 int durable_file_make_directory(int dir, const char *path, mode_t mode, struct err *e)
@@ -74,7 +88,7 @@ int durable_file_make_directory(int dir, const char *path, mode_t mode, struct e
     if (mkdirat(dir, path, mode) != 0)
         return err_sys(e, errno, "create %s", path);
 
-    int rc = sync_parent(dir, path, e);
+    int rc = sync_if_supported(dir, path, e);
 
     if (rc != 0) /* the next attempt would take it for durable */
         (void)unlinkat(dir, path, AT_REMOVEDIR);
@@ -84,6 +98,6 @@ int durable_file_make_directory(int dir, const char *path, mode_t mode, struct e
 int durable_file_remove(int dir, const char *path, struct err *e)
 {
     if (unlinkat(dir, path, 0) == 0)
-        return sync_parent(dir, path, e);
+        return sync_if_supported(dir, path, e);
     return errno == ENOENT ? 0 : err_sys(e, errno, "remove %s", path);
 }

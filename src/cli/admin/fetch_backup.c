@@ -1,5 +1,6 @@
 #include "cli/admin/fetch_backup.h"
 
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "base/mem.h"
 #include "cli/admin/source.h"
@@ -110,20 +111,6 @@ static enum exit_status download(struct session *s, const char *part, int fd, st
     return status;
 }
 
-/* Both names are in one directory. */
-static int rename_durably(const char *from, const char *to, struct err *e)
-{
-    const char *slash = strrchr(to, '/');
-    struct buf parent = {0};
-
-    buf_printf(&parent, "%.*s.", slash != NULL ? (int)(slash - to) + 1 : 0, to);
-
-    int rc = rename(from, to) == 0 ? diskio_system.sync_dir(NULL, buf_cstr(&parent)) : -errno;
-
-    buf_fini(&parent);
-    return rc == 0 ? 0 : err_sys(e, -rc, "rename %s to %s", from, to);
-}
-
 /* A file that a backup may replace. */
 struct old_file {
     const char *path;
@@ -198,7 +185,7 @@ static int keep_old(const char *path, uint64_t new_index, struct err *e)
     struct old_file kept = look_at(kept_path);
     bool is_kept = kept.kind == OLD_NO_BACKUP ||
                    (kept.kind == OLD_BACKUP && old.kind == OLD_BACKUP && old.index > kept.index);
-    int rc = is_kept ? rename_durably(path, kept_path, e) : 0;
+    int rc = is_kept ? durable_file_rename(AT_FDCWD, path, kept_path, e) : 0;
 
     if (rc == 0)
         warn_of_old(&old, &kept, is_kept, new_index);
@@ -219,7 +206,7 @@ static enum exit_status verify_and_store(const char *part, const char *path, str
                 e.text);
         fprintf(stderr, "The response ended with: %s\n", buf_cstr(&f->text));
         status = session_status_of(f);
-    } else if (keep_old(path, found.head.index, &e) != 0 || rename_durably(part, path, &e) != 0) {
+    } else if (keep_old(path, found.head.index, &e) != 0 || durable_file_rename(AT_FDCWD, part, path, &e) != 0) {
         status = session_fail_text(e.text, EXIT_ARGUMENTS);
     } else {
         printf("%s: index %" PRIu64 ", %" PRIu64 " key%s, %" PRIu64 " bytes, verified\n", path,

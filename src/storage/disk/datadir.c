@@ -25,24 +25,12 @@ char *datadir_join(const char *dir, const char *name)
     return mem_printf("%s/%s", dir, name);
 }
 
-/* Fsyncs the directory that PATH stands in. */
-static int sync_parent(const char *path, struct err *e)
-{
-    const char *slash = strrchr(path, '/');
-    if (slash == NULL || slash == path)
-        return diskio_sync_dir(&diskio_system, slash == NULL ? "." : "/", e);
-    char *parent = mem_printf("%.*s", (int)(slash - path), path);
-    int rv = diskio_sync_dir(&diskio_system, parent, e);
-    mem_free(parent);
-    return rv;
-}
-
 /* Makes one directory, durably; one that is there already is fine. So one that may not last does
  * not stay: the next try would take it for durable. */
 int datadir_make_one(const char *path, struct err *e)
 {
     if (mkdir(path, 0700) == 0) {
-        int rv = sync_parent(path, e);
+        int rv = diskio_sync_parent(path, e);
         if (rv < 0)
             (void)rmdir(path);
         return rv;

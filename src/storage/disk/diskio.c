@@ -1,5 +1,6 @@
 #include "storage/disk/diskio.h"
 
+#include "base/durable_file.h"
 #include "base/mem.h"
 
 #include <dirent.h>
@@ -183,15 +184,24 @@ bool diskio_is_unsupported(int code)
     return code == -EINVAL || code == -EOPNOTSUPP || code == -ENOSYS || code == -ENOLCK;
 }
 
-int diskio_sync_dir(const struct diskio *io, const char *dir, struct err *e)
+static int explain_sync(int rv, const char *what, const char *path, struct err *e)
 {
-    int rv = io->sync_dir(io->ctx, dir);
     if (diskio_is_unsupported(rv))
         return err_set(e, rv,
-                       "sync directory %s: %s; this file system cannot make new files durable: put "
+                       "sync %s %s: %s; this file system cannot make new files durable: put "
                        "the data on a local disk",
-                       dir, strerror(-rv));
-    return rv < 0 ? err_sys(e, -rv, "sync directory %s", dir) : 0;
+                       what, path, strerror(-rv));
+    return rv < 0 ? err_sys(e, -rv, "sync %s %s", what, path) : 0;
+}
+
+int diskio_sync_dir(const struct diskio *io, const char *dir, struct err *e)
+{
+    return explain_sync(io->sync_dir(io->ctx, dir), "directory", dir, e);
+}
+
+int diskio_sync_parent(const char *path, struct err *e)
+{
+    return explain_sync(durable_file_sync_parent(AT_FDCWD, path), "the directory of", path, e);
 }
 
 static bool all_zero(const uint8_t *p, size_t n)

@@ -39,6 +39,8 @@ extern const struct diskio diskio_system;
 
 /* IO's sync_dir, with a message. */
 int diskio_sync_dir(const struct diskio *io, const char *dir, struct err *e) CP_MUST_CHECK;
+/* The same for the directory that contains PATH, on the real disk. */
+int diskio_sync_parent(const char *path, struct err *e) CP_MUST_CHECK;
 /* Whether CODE, the -errno of a lock or a sync, says that the file system has no such thing. */
 bool diskio_is_unsupported(int code);
 /* Where the last byte ends that is not zero, from AT to the end of the file; AT: none. 0 or -errno.
