@@ -3,6 +3,7 @@
 """`copse backup FILE` keeps a backup with a higher index, which may be the last copy of lost data."""
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import subprocess
@@ -29,28 +30,64 @@ def back_up_over(m, old):
     return done.stderr, kept.read_bytes() if kept.is_file() else None
 
 
-def test_the_timer_keeps_the_backup_of_a_lost_disk(m):
-    def run_timer():
-        command = UNIT.read_text(encoding="ascii").split("\nExecStart=")[1].replace("\\\n", " ").splitlines()[0]
-        shell, option, script = shlex.split(command.replace("$$", "$").replace("%%", "%"))
-        script = 'date() { [ "$1" = +%H ] && echo 09 || echo Thu; }; ' + script.replace("@bindir@/copse", shlex.join(m.ctl_words()))
-        return subprocess.run([shell, option, script], env=environment(DIRECTORY=str(backups)), capture_output=True, text=True,
-                              timeout=PATIENCE_S, check=True).stderr
+def run_timer(m, hour, status=0):
+    """Returns the names of the files that the unit warns of. The backups are in m.dir."""
+    command = UNIT.read_text(encoding="ascii").split("\nExecStart=")[1].replace("\\\n", " ").splitlines()[0]
+    shell, option, script = shlex.split(command.replace("$$", "$").replace("%%", "%"))
+    script = 'date() { [ "$1" = +%%H ] && echo %s || echo Thu; }; ' % hour + script.replace("@bindir@/copse", shlex.join(m.ctl_words()))
+    done = subprocess.run([shell, option, script], env=environment(DIRECTORY=m.dir), capture_output=True, text=True,
+                          timeout=PATIENCE_S, check=False)
+    warned = re.findall(r"([^/]+) may hold data that the server has lost", done.stderr)
+    assert done.returncode == status and (warned or not done.stderr), done
+    return warned
 
-    backups = pathlib.Path(m.dir, "backups")
-    for key in "/a", "/b", "/c":
-        m.put(key, "precious")
-    assert not run_timer()
+
+def lose_data(m):
     assert m.stop() == 0
     shutil.rmtree(m.data)
     m.start()
-    assert "kept as %s/09.jsonl.kept" % backups in run_timer()
-    assert not run_timer()
-    assert sorted(os.listdir(backups)) == ["09.jsonl", "09.jsonl.kept", "Thu.jsonl"]
+
+
+def test_the_timer_keeps_the_last_backup_before_each_loss(m):
+    first, second = "latest-1.jsonl.kept", "latest-2.jsonl.kept"
+    for hour, value in ("10", "yesterday"), ("08", "earlier"), ("09", "precious"):
+        m.put("/a", value)
+        assert not run_timer(m, hour)
+    lose_data(m)
+    assert run_timer(m, "10") == [first]
+    m.put("/a", "lower-index")
+    assert run_timer(m, "09") == [first]
+    lose_data(m)
+    assert run_timer(m, "09") == [first, second]
     assert m.stop() == 0
-    shutil.rmtree(m.data)
-    assert copse("restore", str(backups / "09.jsonl.kept"), "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer)[0] == 0
-    assert m.start().get("/c") == "precious"
+    assert run_timer(m, "09", status=2) == [first, second]
+    for name, value in (first, "precious"), (second, "lower-index"):
+        shutil.rmtree(m.data)
+        assert copse("restore", os.path.join(m.dir, name), "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer)[0] == 0
+        assert m.start().get("/a") == value and m.stop() == 0
+
+
+def test_the_first_run_after_an_upgrade_keeps_the_highest_hour(m):
+    top = pathlib.Path(m.dir)
+    for indexes in (1000, 900, 1), (1, 1000, 900), (900, 1, 1000):
+        for hour, index in zip(("08", "09", "23"), indexes):
+            (top / (hour + ".jsonl")).write_bytes(with_index(m, index))
+        assert run_timer(m, "09") == ["latest-1.jsonl.kept"]
+        assert b',"index":1000,' in (top / "latest-1.jsonl.kept").read_bytes()
+        for path in top.glob("latest*"):
+            path.unlink()
+
+
+def test_an_upgrade_without_a_loss_is_silent(m):
+    m.ctl("backup", "08.jsonl", cwd=m.dir)
+    assert not run_timer(m, "09")
+
+
+def test_the_file_of_an_interrupted_timer_costs_no_backup(m):
+    top, older, newer = pathlib.Path(m.dir), with_index(m, 900), with_index(m, 500)
+    (top / "latest.jsonl.kept").write_bytes(older)
+    (top / "latest.jsonl").write_bytes(newer)
+    assert [(top / name).read_bytes() for name in run_timer(m, "09")] == [older, newer]
 
 
 def test_only_a_still_higher_index_replaces_the_kept_file(m):

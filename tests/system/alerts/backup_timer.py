@@ -43,7 +43,7 @@ def test_thursdays_backup_is_still_there_on_monday():
         for when in "Thursday 22:00", "Thursday 23:00", "Friday 23:00", "Monday 22:00":
             assert back_up(when) == 0
         kept = files()
-        assert sorted(kept) == [name + ".jsonl" for name in ("22", "23", "Fri", "Mon", "Thu")], sorted(kept)
+        assert sorted(kept) == [name + ".jsonl" for name in ("22", "23", "Fri", "Mon", "Thu", "latest")], sorted(kept)
         assert "Thursday 23:00" in kept["Thu.jsonl"] and kept["23.jsonl"] == kept["Fri.jsonl"]
         assert back_up("Thursday 22:00", free_url()) != 0 and files() == kept
         stand_in("cp", 'echo half >"$2"; exit 1')
@@ -61,7 +61,7 @@ def test_the_settings_of_the_manual_work_on_a_server_with_a_password():
         typed = typed.replace("http://127.0.0.1:2379", m.url).replace("/etc/copse/", "./").replace("/var/backups/copse", "backups")
         subprocess.run(["sh", "-ec", typed], cwd=top, env={**env, "HOME": m.dir, "COPSE_ENDPOINTS": m.url}, check=True)
         subprocess.run(["sh", "-c", script_of_unit(), "sh", "", "pid"], cwd=top, env=env, check=True)
-        assert len(list((top / "backups").glob("*.jsonl"))) == 2
+        assert len(list((top / "backups").glob("*.jsonl"))) == 3
 
 
 if __name__ == "__main__":
