@@ -3,6 +3,7 @@
 #include "base/durable_file.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "cli/admin/part_lock.h"
 #include "cli/admin/source.h"
 #include "client/common/reply.h"
 
@@ -10,43 +11,11 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define WRITE_BYTES ((size_t)256 << 10)
 #define SILENCE_NS  (60 * (uint64_t)NS_PER_S) /* for one line, which may hold a large value */
-
-/* Whether PATH names the open file, and this user has made it. */
-static bool is_own(int fd, const char *path)
-{
-    struct stat opened, named;
-
-    return fstat(fd, &opened) == 0 && lstat(path, &named) == 0 && opened.st_ino == named.st_ino &&
-           S_ISREG(opened.st_mode) && (opened.st_mode & 077) == 0 && opened.st_uid == geteuid();
-}
-
-/* Returns an empty file that is locked, or an error. It may be left from a run that was killed. */
-static int open_part(const char *part, struct err *e)
-{
-    int fd = open(part, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    bool is_left = fd < 0 && errno == EEXIST;
-    int rc = 0;
-
-    if (is_left)
-        fd = open(part, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0)
-        return err_sys(e, errno, "create %s", part);
-    if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-        rc = err_set(e, ERR_LOCKED, "another backup is writing %s; wait for it", part);
-    else if (is_left && !is_own(fd, part))
-        rc = err_set(e, ERR_FOREIGN, "%s is in the way; move it away", part);
-    else if (ftruncate(fd, 0) != 0)
-        rc = err_sys(e, errno, "empty %s", part);
-    if (rc != 0)
-        close(fd);
-    return rc != 0 ? rc : fd;
-}
 
 /* Writes all lines until the response ends, and leaves the reason for that in `f`. Returns 0 or
  * -errno. A backup may take long, so --total-timeout counts only if it is given. */
@@ -82,9 +51,6 @@ static enum exit_status explain_refusal(const struct http_reply *reply, struct f
 {
     buf_printf(&f->text, "the server sent no backup, but HTTP status %d: ", reply->status);
     reply_reason(reply, &f->text);
-    if (reply->status == 401)
-        buf_lit(&f->text, ". Check the password. To allow backups for a role, run: "
-                          "copse role grant --backup ROLE");
     return session_fail(f, EXIT_SERVER);
 }
 
@@ -194,19 +160,23 @@ static int keep_old(const char *path, uint64_t new_index, struct err *e)
 }
 
 /* `f` says how the response ended. */
-static enum exit_status verify_and_store(const char *part, const char *path, struct fail *f)
+static enum exit_status verify_and_store(int fd, const char *part, const char *path, struct fail *f)
 {
     struct load_result found;
     struct err e;
     uint64_t bytes;
     enum exit_status status = EXIT_FINE;
+    bool is_sound = source_check_snapshot(part, NULL, NULL, &found, &bytes, &e) == 0;
+    bool is_own = part_lock_check(fd, part, &e) == 0; /* or another file was verified */
 
-    if (source_check_snapshot(part, NULL, NULL, &found, &bytes, &e) != 0) {
+    if (is_own && !is_sound) {
         fprintf(stderr, "Error:  the backup cannot be verified, so %s is not written: %s\n", path,
                 e.text);
         fprintf(stderr, "The response ended with: %s\n", buf_cstr(&f->text));
         status = session_status_of(f);
-    } else if (keep_old(path, found.head.index, &e) != 0 || durable_file_rename(AT_FDCWD, part, path, &e) != 0) {
+    } else if (!is_own || keep_old(path, found.head.index, &e) != 0 ||
+               part_lock_check(fd, part, &e) != 0 ||
+               durable_file_rename(AT_FDCWD, part, path, &e) != 0) {
         status = session_fail_text(e.text, EXIT_ARGUMENTS);
     } else {
         printf("%s: index %" PRIu64 ", %" PRIu64 " key%s, %" PRIu64 " bytes, verified\n", path,
@@ -220,7 +190,7 @@ static enum exit_status fetch(struct session *s, const char *part, const char *p
 {
     struct fail f = {0};
     struct err e;
-    int fd = open_part(part, &e);
+    int fd = part_lock_create_file(part, &e);
 
     if (fd < 0)
         return session_fail_text(e.text, EXIT_ARGUMENTS);
@@ -228,10 +198,8 @@ static enum exit_status fetch(struct session *s, const char *part, const char *p
     enum exit_status status = download(s, part, fd, &f);
 
     if (status == EXIT_FINE)
-        status = verify_and_store(part, path, &f);
-    if (status != EXIT_FINE)
-        (void)unlink(part);
-    close(fd); /* it was synced, or is removed */
+        status = verify_and_store(fd, part, path, &f);
+    part_lock_release(fd, part);
     fail_fini(&f);
     return status;
 }

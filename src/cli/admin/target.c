@@ -1,20 +1,20 @@
 #include "cli/admin/target.h"
 
 #include "base/mem.h"
+#include "cli/admin/part_lock.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define DATA_PART "member.part"
 #define LOG_PART  "log.part"
+#define LOCK      ".lock" /* after the name of a part */
 #define WALK_FDS  8
 
 /* ---- one part ---- */
@@ -35,11 +35,17 @@ static bool is_old_folder(const char *dir, const char *name)
     return is_old;
 }
 
+static bool is_part_or_its_lock(const char *name, const char *part)
+{
+    size_t n = strlen(part);
+    return strncmp(name, part, n) == 0 && (name[n] == '\0' || strcmp(name + n, LOCK) == 0);
+}
+
 /* The root of a file system of its own counts as empty. */
 static int on_name(void *arg, const char *name)
 {
     struct looking *l = arg;
-    if (l->found == NULL && strcmp(name, "lost+found") != 0 && strcmp(name, l->part) != 0 &&
+    if (l->found == NULL && strcmp(name, "lost+found") != 0 && !is_part_or_its_lock(name, l->part) &&
         !(l->ignores_old && is_old_folder(l->dir, name)))
         l->found = mem_strdup(name);
     return 0;
@@ -65,31 +71,12 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
 {
     (void)st;
     (void)type;
-    bool keep = at->level == 0 || (at->level == 1 && strcmp(path + at->base, "lock") == 0);
-    return keep ? 0 : remove(path);
+    return at->level == 0 ? 0 : remove(path);
 }
 
-/* All but the lock. */
 static int empty_part(const struct target_part *p)
 {
     return nftw(p->path, remove_one, WALK_FDS, FTW_DEPTH | FTW_PHYS) < 0 ? -errno : 0;
-}
-
-static int lock_part(struct target_part *p, struct err *e)
-{
-    char *lock = datadir_join(p->path, "lock");
-    p->lock_fd = open(lock, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    int rv = p->lock_fd < 0 ? err_sys(e, errno, "open %s", lock) : 0;
-    if (rv == 0 && flock(p->lock_fd, LOCK_EX | LOCK_NB) < 0) {
-        rv = errno == EWOULDBLOCK ? err_set(e, ERR_LOCKED,
-                                            "%s: another backup or restore is writing there; wait "
-                                            "for it, or give another directory",
-                                            p->path)
-                                  : err_sys(e, errno, "lock %s", lock);
-        close(p->lock_fd);
-    }
-    mem_free(lock);
-    return rv;
 }
 
 static int begin_part(struct target_part *p, const char *dir, const char *name, bool ignores_old,
@@ -97,27 +84,26 @@ static int begin_part(struct target_part *p, const char *dir, const char *name, 
 {
     int rv = must_be_empty(dir, name, ignores_old, e);
     p->path = datadir_join(dir, name);
+    p->lock = mem_printf("%s" LOCK, p->path);
     if (rv == 0)
-        rv = datadir_make(p->path, e);
-    if (rv == 0)
-        rv = lock_part(p, e);
+        rv = datadir_make(dir, e);
+    if (rv == 0 && (p->lock_fd = part_lock_directory(p->path, p->lock, e)) < 0)
+        rv = p->lock_fd;
     p->begun = rv == 0;
+    if (rv == 0) /* another run may have finished meanwhile */
+        rv = must_be_empty(dir, name, ignores_old, e);
+    if (rv == 0)
+        rv = datadir_make_one(p->path, e);
     if (rv == 0 && (rv = empty_part(p)) < 0)
         err_sys(e, -rv, "remove what is left in %s", p->path);
     return rv;
 }
 
-static void remove_lock(const char *dir)
-{
-    char *lock = datadir_join(dir, "lock");
-    (void)unlink(lock); /* one that is left over means nothing */
-    mem_free(lock);
-}
-
 static void end_part(struct target_part *p)
 {
     if (p->begun)
-        close(p->lock_fd);
+        part_lock_release(p->lock_fd, p->lock);
+    mem_free(p->lock);
     mem_free(p->path);
 }
 
@@ -125,7 +111,6 @@ static void abort_part(struct target_part *p)
 {
     if (p->begun) {
         (void)empty_part(p); /* the next run tries again */
-        remove_lock(p->path);
         (void)rmdir(p->path);
     }
     end_part(p);
@@ -170,7 +155,7 @@ struct moving {
 static int move_one(void *arg, const char *name)
 {
     const struct moving *m = arg;
-    if (strcmp(name, "lock") == 0 || strcmp(name, "lost+found") == 0 || strcmp(name, LOG_PART) == 0)
+    if (strcmp(name, "lost+found") == 0 || is_part_or_its_lock(name, LOG_PART))
         return 0;
     char *from = datadir_join(m->from, name), *to = datadir_join(m->to, name);
     int rv = diskio_system.rename(NULL, from, to);
@@ -184,19 +169,15 @@ static int move_log(const char *from, const char *to, struct err *e)
 {
     struct moving m = {from, to};
     int rv = diskio_system.list(NULL, from, move_one, &m);
-    if (rv == 0)
-        rv = diskio_system.sync_dir(NULL, to);
-    return rv < 0 ? err_sys(e, -rv, "move the log to %s", to) : 0;
+    return rv < 0 ? err_sys(e, -rv, "move the log to %s", to)
+                  : diskio_sync_dir(&diskio_system, to, e);
 }
 
-/* With the lock in it, so that nobody takes it for left over at any moment. */
 static int rename_data(struct target *t, struct err *e)
 {
     char *member = datadir_join(t->dir, "member");
     int rv = diskio_system.rename(NULL, t->data.path, member);
-    if (rv == 0)
-        remove_lock(member);
-    else
+    if (rv != 0)
         err_sys(e, -rv, "rename %s", t->data.path);
     mem_free(member);
     return rv;
@@ -214,9 +195,7 @@ int target_commit(struct target *t, struct err *e)
         target_abort(t);
         return rv;
     }
-    rv = diskio_system.sync_dir(NULL, t->dir);
-    if (rv < 0)
-        err_sys(e, -rv, "sync directory %s", t->dir);
+    rv = diskio_sync_dir(&diskio_system, t->dir, e);
     abort_part(&t->apart); /* it is empty */
     end_part(&t->data);
     target_fini(t);

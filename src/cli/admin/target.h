@@ -7,9 +7,9 @@
 
 #include <stdbool.h>
 
-/* A directory whose file "lock" is locked by who writes there. */
+/* A directory, and the file beside it that its writer has locked. */
 struct target_part {
-    char *path; /* owned */
+    char *path, *lock; /* owned */
     int lock_fd;
     bool begun;
 };

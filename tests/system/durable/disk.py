@@ -24,7 +24,7 @@ PUBLIC = "everybody may read it"
 
 # Paths from the directory of a test, what they are excused from, and why.
 EXCEPTIONS = [
-    (r".*/(member|member\.part|log\.part)/lock", {BYTES, NAME, REMOVAL, SILENT}, "it means something only while its process runs"),
+    (r".*/(member/|member\.part\.|log\.part\.)lock", {BYTES, NAME, REMOVAL, SILENT}, "it means something only while its process runs"),
     (r"wal-dir/lock", {BYTES, SILENT}, "the same, but its name shows that the disk is mounted"),
     (r".*/member/(time|lineage)", {BYTES, NAME}, "a start does without them: see src/storage/disk/README.md"),
     (r".*\.log", {BYTES, NAME, GROUP}, "messages are for people, and must not slow the server down"),

@@ -158,6 +158,13 @@ def test_backup_keeps_a_higher_index(bench):
     bench.has_seen("rename backup.jsonl backup.jsonl.kept", "rename backup.jsonl.part backup.jsonl")
 
 
+def test_backup_replaces_what_an_interrupted_run_has_left(bench):
+    (bench.home / "backup.jsonl.part").write_bytes(b"half")
+    with Member() as m:
+        bench.run(*m.ctl_words("backup", "backup.jsonl"))
+    bench.has_seen("remove backup.jsonl.part", "create backup.jsonl.part", "rename backup.jsonl.part backup.jsonl")
+
+
 def test_move_from_etcd(bench):
     etcd = unpack("cluster-3.4", bench.top)
     bench.run(COPSE, "backup", "--data-dir", etcd + "/m1", "--backup-dir", "copy")

@@ -45,7 +45,7 @@ def test_has_a_right_of_its_own(m):
         assert m.ask(method, target, user=nightly).status == 401
 
     before = read(path)
-    assert "role grant --backup" in m.ctl("-u", "reader:readerpw", "backup", path, status=4).stderr  # who may read *
+    assert "user grant --backup" in m.ctl("-u", "reader:readerpw", "backup", path, status=4).stderr  # who may read *
     assert read(path) == before and not os.path.exists(path + ".part")
     for verb, status in ("grant", 200), ("revoke", 401):
         m.ctl("role", verb, "--backup", "reader")
