@@ -56,6 +56,8 @@ int source_find(struct source *s, struct err *e)
     int rv = stat(s->path, &st) < 0 ? err_sys(e, errno, "open %s", s->path) : 0;
     s->kind = SOURCE_FILE;
     if (rv == 0)
+        rv = wrong_source_refuse_packed(s->path, st.st_mode, e);
+    if (rv == 0)
         rv = wrong_source_refuse_part(s->path, e);
     if (rv == 0 && S_ISDIR(st.st_mode)) {
         rv = check_open(s->path, "/member", e);

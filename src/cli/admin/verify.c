@@ -17,6 +17,7 @@
 
 struct verifying {
     bool live;
+    bool is_open; /* authentication is known to be disabled */
     struct log_after_snapshot end;
     uint64_t states, entries, marks;
     unsigned bad; /* damages found */
@@ -83,6 +84,7 @@ static int verify_snapshots(struct verifying *v, const struct source *source, co
             complain(v, e);
         if (bad == 0 && !found) {
             found = true;
+            v->is_open = !r.has_auth;
             v->end.base_index = r.head.raft_index;
             v->end.base_term = r.head.raft_term;
             *cluster = r.head.cluster_id;
@@ -178,8 +180,10 @@ static int verify_whole(struct verifying *v, struct source *source, struct err *
     struct load_result r;
     int rv = source->kind == SOURCE_ETCD ? source_read_etcd(source, true, &r, e)
                                          : check_snapshot(source, source->path, NULL, &r, e);
-    if (rv == 0 && source->kind == SOURCE_FILE)
+    if (rv == 0 && source->kind == SOURCE_FILE) {
         print_age(&r);
+        v->is_open = !r.has_auth;
+    }
     load_result_fini(&r);
     if (rv != ERR_CORRUPT)
         return rv;
@@ -209,6 +213,8 @@ static int verify_datadir(struct verifying *v, const struct source *source, stru
         print_reach(v);
     else
         complain(v, e);
+    /* The log of a backup has no entries. Those of a server may have enabled authentication. */
+    v->is_open = v->is_open && v->entries == 0 && !v->live;
     datadir_close(&dir);
     return 0;
 }
@@ -236,6 +242,8 @@ enum exit_status verify_run(struct session *s, const struct opts *o)
     source_end(&source);
     if (rv != 0)
         return admin_fail(s, &e);
+    if (v.bad == 0 && v.is_open)
+        printf("authentication is disabled in this backup\n");
     printf("%s\n", v.bad == 0 ? "sound" : "damaged");
     return v.bad == 0 ? EXIT_FINE : EXIT_FAILED;
 }

@@ -9,17 +9,43 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define HEAD_BYTES 20  /* enough to tell the format of a file */
 #define EDGE_BYTES 256 /* enough for the start of a backup's first line, or for its last line */
 
-static bool is_etcd_file(const char *path)
+static bool read_head(const char *path, char head[static HEAD_BYTES])
 {
-    char head[20];
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     if (fd < 0)
         return false;
-    bool whole = pread(fd, head, sizeof(head), 0) == (ssize_t)sizeof(head);
+    bool whole = pread(fd, head, HEAD_BYTES, 0) == HEAD_BYTES;
     close(fd);
-    if (!whole)
+    return whole;
+}
+
+int wrong_source_refuse_packed(const char *path, mode_t mode, struct err *e)
+{
+    static const struct {
+        const char *program, *magic;
+    } formats[] = {{"gzip", "\x1f\x8b"},        {"bzip2", "BZh"},
+                   {"xz", "\xfd\x37zXZ"},       {"zstd", "\x28\xb5\x2f\xfd"},
+                   {"lz4", "\x04\x22\x4d\x18"}, {"zip", "PK\x03\x04"}};
+    char head[HEAD_BYTES];
+    if (!S_ISREG(mode) && !S_ISDIR(mode))
+        return err_set(e, ERR_FOREIGN, "%s is a pipe or a device; save the backup in a file first",
+                       path);
+    if (!read_head(path, head))
+        return 0;
+    for (size_t i = 0; i < CP_COUNT(formats); i++)
+        if (span_starts(span_make(head, sizeof(head)), span_of(formats[i].magic)))
+            return err_set(e, ERR_FOREIGN, "%s is compressed with %s; unpack it into a file first",
+                           path, formats[i].program);
+    return 0;
+}
+
+static bool is_etcd_file(const char *path)
+{
+    char head[HEAD_BYTES];
+    if (!read_head(path, head))
         return false;
     bool is_snapshot = head[0] == '\x08' && fnmatch("*.snap", path, 0) == 0;
     bool is_log = memcmp(head + 8, "\x08\x04\x10", 3) == 0;

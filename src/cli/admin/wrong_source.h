@@ -3,6 +3,10 @@
 
 #include "base/err.h"
 
+#include <sys/types.h>
+
+/* Refuses a pipe or a compressed file, which may well hold a sound backup. `mode` is from stat. */
+int wrong_source_refuse_packed(const char *path, mode_t mode, struct err *e) CP_MUST_CHECK;
 /* Returns ERR_FOREIGN if `path` is only a part of a data directory: its "member", "snap" or "wal",
  * or a single file of etcd. The message names the directory to give. */
 int wrong_source_refuse_part(const char *path, struct err *e) CP_MUST_CHECK;

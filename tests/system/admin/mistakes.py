@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # suites: address
 """mistakes.py [TEST...] - the wrong file, or one that an editor has changed: the message names the cause."""
+import bz2
+import gzip
+import lzma
 import os
 import pathlib
 import shutil
@@ -38,6 +41,32 @@ def test_edited_backup():
             assert_refused(path, m.dir, cause)
         path.write_bytes(saved)
         assert copse("verify", str(path))[0] == 0
+
+
+def test_a_packed_backup_is_not_called_damaged():
+    with Member() as m:
+        saved, path = m.ask("GET", "/v2/backup").body, pathlib.Path(m.dir, "saved")
+        for program, module in ("gzip", gzip), ("bzip2", bz2), ("xz", lzma):
+            path.write_bytes(module.compress(saved))
+            assert_refused(path, m.dir, "is compressed with " + program)
+            assert "damaged" not in copse("verify", str(path))[1]
+        path.unlink()
+        os.mkfifo(path)
+        assert_refused(path, m.dir, "is a pipe")
+
+
+def test_verify_says_that_authentication_is_disabled():
+    def endings(name):
+        m.ctl("backup", name + ".jsonl", cwd=m.dir)
+        m.ctl("backup", "--data-dir", m.data, "--backup-dir", name, cwd=m.dir)
+        runs = [forks.run([os.environ["COPSE"], "verify", source], environment(), m.dir) for source in (name + ".jsonl", name, m.data)]
+        assert not any(done.returncode or done.stderr for done in runs), runs
+        return [done.stdout.endswith("\nauthentication is disabled in this backup\nsound\n") for done in runs]
+
+    with Member() as m:
+        assert endings("open") == [True, True, False]
+        m.enable_accounts()
+        assert endings("closed") == [False, False, False]
 
 
 def test_restore_beside_old_folders():
