@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-static void on_damaged(const struct err *e)
+static void on_damaged(const char *command CP_UNUSED, const struct err *e)
 {
     log_warn("backup.snapshot_damaged", LOG_S("error", e->text),
              LOG_S("effect", "trying the previous snapshot and the write-ahead log"));

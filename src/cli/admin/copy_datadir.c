@@ -80,7 +80,7 @@ static int adopt_newest(struct copying *c, struct err *e)
         if (rv != ERR_CORRUPT && rv != -ENOENT)
             continue;
         progress_line_clear(conf->progress);
-        conf->damaged(e);
+        conf->damaged(conf->command, e);
         rv = 0;
     }
     snapfile_list_fini(&list);
@@ -329,6 +329,8 @@ struct copy_contents copy_contents(const struct copying *c)
     store_stats(c->state->store, &stats);
     return (struct copy_contents){.keys = stats.files,
                                   .wall_ns = c->log.last_stamp_ns + c->state->clocks.wall_ns,
+                                  .wall_offset_ns = c->state->clocks.wall_ns,
+                                  .store = c->state->store,
                                   .has_auth = accounts_enabled(store_accounts(c->state->store)),
                                   .members = &c->state->members.table};
 }

@@ -31,7 +31,8 @@ struct copy_conf {
     /* With --as-member: the record of the source, whose members are the founders. Else NULL. */
     const struct etcd_record *etcd;
     /* A snapshot was damaged; the one before it is tried. */
-    void (*damaged)(const struct err *e);
+    void (*damaged)(const char *command, const struct err *e);
+    const char *command;
     struct progress_line *progress;
 };
 
@@ -47,7 +48,9 @@ struct copy_info {
 struct copy_contents {
     uint64_t keys;
     int64_t wall_ns; /* when the data was saved, or last changed */
+    int64_t wall_offset_ns; /* the wall clock minus the cluster's time, in which keys expire */
     bool has_auth;
+    struct store *store; /* valid until copy_free */
     const struct member_table *members; /* the old ones; valid until copy_write or copy_free */
 };
 

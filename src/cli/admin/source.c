@@ -169,6 +169,8 @@ int source_read_etcd(struct source *s, bool summary, struct load_result *out, st
         warn_of_what_stays_behind(s, &info);
     if (info.in_use && strcmp(s->command, "verify") == 0)
         on_note(s, "etcd is running, so its later writes are not checked");
+    else if (info.in_use && strcmp(s->command, "export") == 0)
+        on_note(s, "etcd is running, so its later writes are not exported");
     else if (info.in_use)
         on_note(s, "etcd is running: later writes are missing; stop it and run this again");
     return 0;
@@ -182,7 +184,7 @@ static int name_files(const struct source *s, struct copy_conf *conf, struct dat
 {
     long holder;
     int rv = 0;
-    if (s->kind == SOURCE_FILE && strcmp(s->command, "restore") == 0)
+    if (s->kind == SOURCE_FILE && strcmp(s->command, "backup") != 0)
         conf->snapshot = s->path;
     else
         rv = datadir_look(from, s->path, &holder, e);
@@ -231,6 +233,7 @@ int source_copy(struct source *s, struct copy_conf conf, const char *dir, const 
         rv = name_files(s, &conf, &from, e);
     }
     conf.io = &diskio_system;
+    conf.command = s->command;
     conf.progress = s->line;
     conf.salvage = s->salvage;
     if (rv == 0)
@@ -245,22 +248,30 @@ int source_copy(struct source *s, struct copy_conf conf, const char *dir, const 
     return rv;
 }
 
-static void on_damaged(const struct err *e)
+static void on_damaged(const char *command, const struct err *e)
 {
-    fprintf(stderr, "copse: restore: %s; trying the previous snapshot and the write-ahead log\n",
-            e->text);
+    fprintf(stderr, "copse: %s: %s; trying the previous snapshot and the write-ahead log\n",
+            command, e->text);
 }
 
 int source_read_backup(struct source *s, struct err *e)
 {
     struct datadir from = {.n_locks = 0};
-    struct copy_conf conf = {
-        .io = &diskio_system, .raise_index = true, .damaged = on_damaged, .progress = s->line};
+    struct load_result loaded = {.store = NULL};
+    struct copy_conf conf = {.io = &diskio_system,
+                             .from_wal = s->path, /* for messages, unless name_files sets it */
+                             .loaded = s->kind == SOURCE_ETCD ? &loaded : NULL,
+                             .raise_index = true,
+                             .damaged = on_damaged,
+                             .command = s->command,
+                             .progress = s->line};
     progress_line_part(s->line, 0, COPY_READ_PERCENT);
-    int rv = name_files(s, &conf, &from, e);
+    int rv = s->kind == SOURCE_ETCD ? source_read_etcd(s, false, &loaded, e)
+                                    : name_files(s, &conf, &from, e);
     if (rv == 0)
         rv = copy_read(&conf, &s->read, e);
     progress_line_clear(s->line);
+    load_result_fini(&loaded);
     datadir_close(&from);
     return rv;
 }

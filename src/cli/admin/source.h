@@ -34,7 +34,7 @@ int source_check_snapshot(const char *path, const struct snapfile_id *id,
                           struct err *e) CP_MUST_CHECK;
 /* Appends the time of a backup, as in "2026-03-02 14:00 UTC". */
 void source_add_time(struct buf *out, int64_t wall_ns);
-/* Reads a backup of copse into memory, and raises its index. So a caller can check it before
+/* Reads the source into memory, and raises its index. So a caller can check it before
  * source_copy, which then opens none of its files, and needs `raise_index`. */
 int source_read_backup(struct source *s, struct err *e) CP_MUST_CHECK;
 /* Makes the data directory DIR from what source_find has found; LOG as for target_begin. CONF has

@@ -1,6 +1,7 @@
-/* export: directories of a server as lines of tree_line.h. */
+/* export: directories of a server or a backup as lines of tree_line.h. */
 #include "base/mem.h"
 #include "base/progress_line.h"
+#include "cli/admin/backup_keys.h"
 #include "cli/copy/commands.h"
 #include "client/common/fetch_tree.h"
 #include "client/common/preview.h"
@@ -18,6 +19,8 @@
 
 struct exporter {
     struct session *session;
+    const char *from;           /* --from; NULL: the server */
+    struct backup_keys *backup; /* what was read from there */
     struct leased_keys leased;
     struct buf at;     /* --at; empty: now */
     bool hidden;       /* --hidden */
@@ -66,6 +69,13 @@ static const char *at_or_now(struct exporter *x)
 /* A listing does not have its bytes. If the key has changed since, its newer state is exported. */
 static int add_binary_node(struct exporter *x, struct listing_node node, struct fail *f)
 {
+    if (x->backup != NULL) {
+        node.value = backup_keys_value(x->backup, node.key);
+        node.damaged_value = false;
+        add_node(x, &node);
+        return 0;
+    }
+
     struct http_reply raw = {0};
     int rc = fetch_tree_value(&x->session->client, &node, at_or_now(x), &raw, f);
 
@@ -80,15 +90,32 @@ static int add_binary_node(struct exporter *x, struct listing_node node, struct 
     return rc == -ENOTSUP || rc == -EAGAIN ? 0 : rc;
 }
 
+/* NODES points into the body of REPLY. Values can be left out only together with HIDDEN. */
+static int list(struct exporter *x, struct span dir, bool hidden, bool with_values,
+                struct http_reply *reply, struct listing *nodes, struct fail *f)
+{
+    struct client *c = &x->session->client;
+
+    if (x->backup == NULL)
+        return hidden ? fetch_tree_hidden(c, dir, at_or_now(x), with_values, reply, nodes, f)
+                      : fetch_tree(c, dir, at_or_now(x), reply, nodes, f);
+    *nodes = (struct listing){0};
+    if (backup_keys_list(x->backup, dir, hidden, with_values, &reply->body) &&
+        listing_begin(nodes, buf_as_span(&reply->body)))
+        return 0;
+    preview_text(&f->text, dir);
+    buf_printf(&f->text, " is not in %s, or it has expired, as all locks and registrations have",
+               x->from);
+    return -ENOENT;
+}
+
 static enum exit_status export_dir(struct exporter *x, struct span dir)
 {
     struct http_reply reply = {0};
     struct fail f = {0};
     struct listing nodes;
     struct listing_node node;
-    struct client *c = &x->session->client;
-    int rc = x->hidden ? fetch_tree_hidden(c, dir, at_or_now(x), true, &reply, &nodes, &f)
-                       : fetch_tree(c, dir, at_or_now(x), &reply, &nodes, &f);
+    int rc = list(x, dir, x->hidden, true, &reply, &nodes, &f);
     bool is_dir = false;
 
     while (rc == 0 && listing_next(&nodes, &node)) {
@@ -128,8 +155,7 @@ static void count_left_out(struct exporter *x, const struct buf *dirs, size_t co
     struct fail f = {0};
     struct listing nodes;
     struct listing_node node;
-    int rc = fetch_tree_hidden(&x->session->client, buf_as_span(&dirs[at]), at_or_now(x), false,
-                               &reply, &nodes, &f);
+    int rc = list(x, buf_as_span(&dirs[at]), true, false, &reply, &nodes, &f);
 
     while (rc == 0 && listing_next(&nodes, &node)) {
         bool counts = !node.dir || node.empty;
@@ -179,7 +205,7 @@ static bool take_dirs(const struct exporter *x, const struct opts *o, struct buf
     return true;
 }
 
-static enum exit_status export_dirs(struct exporter *x, const struct opts *o, struct buf *dirs,
+static enum exit_status open_server(struct exporter *x, const struct opts *o, struct buf *dirs,
                                     size_t count)
 {
     struct fail f = {0};
@@ -187,10 +213,34 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
 
     for (size_t i = 0; i < count && status == EXIT_FINE; i++)
         status = when_check_index(x->session, o, "at", buf_cstr(&dirs[i]));
-    progress_line_begin(&x->progress, "export");
-    x->shows_progress = isatty(STDOUT_FILENO) == 0;
     if (status == EXIT_FINE && leased_keys_fetch(&x->session->client, &x->leased, &f) != 0)
         status = session_fail(&f, EXIT_SERVER);
+    fail_fini(&f);
+    return status;
+}
+
+static enum exit_status open_backup(struct exporter *x, const struct opts *o)
+{
+    struct err e;
+
+    x->from = opts_text(o, "from");
+    if (x->from[0] == '\0')
+        return session_refuse("--from is empty; name a backup or a data directory");
+    if (opts_get(o, "at")->set)
+        return session_refuse("--at cannot be used with --from, because a backup is already one "
+                              "point in time");
+    x->backup = backup_keys_load(x->from, &e);
+    return x->backup != NULL ? EXIT_FINE : session_fail_text(e.text, EXIT_FAILED);
+}
+
+static enum exit_status export_dirs(struct exporter *x, const struct opts *o, struct buf *dirs,
+                                    size_t count)
+{
+    enum exit_status status =
+        opts_get(o, "from")->set ? open_backup(x, o) : open_server(x, o, dirs, count);
+
+    progress_line_begin(&x->progress, "export");
+    x->shows_progress = isatty(STDOUT_FILENO) == 0;
     for (size_t i = 0; i < count && status == EXIT_FINE; i++)
         status = export_dir(x, buf_as_span(&dirs[i]));
     progress_line_clear(&x->progress);
@@ -203,7 +253,6 @@ static enum exit_status export_dirs(struct exporter *x, const struct opts *o, st
         count_left_out(x, dirs, count, i);
     if (status == EXIT_FINE)
         print_summary(x);
-    fail_fini(&f);
     return status;
 }
 
@@ -219,6 +268,7 @@ enum exit_status export_run(struct session *s, const struct opts *o)
     for (size_t i = 0; i < count; i++)
         buf_fini(&dirs[i]);
     mem_free(dirs);
+    backup_keys_free(x.backup);
     leased_keys_fini(&x.leased);
     buf_fini(&x.at);
     buf_fini(&x.first_left_out);
