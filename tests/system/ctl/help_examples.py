@@ -97,7 +97,7 @@ SCENES = {
     "role revoke": (ROLE, "copse role get deploy | grep -c /app | grep -x 1"),
     "auth enable": ("copse user add --generate root; copse role add guest", "! copse user list"),
     "auth disable": ("copse user add root:secret; copse auth enable", "copse user list"),
-    "export": (KEYS, "grep /app/port app.jsonl"),
+    "export": (KEYS + "; copse backup Thu.jsonl; copse set /app/port 81", "grep 81 app.jsonl", "grep 80 app.jsonl"),
     "import": (KEYS + "; copse export /app >app.jsonl; copse rm -r /app", "grep /app/port out; lacks /app", "has /app/port 80"),
     "verify": (DATA + "; copse backup monday.backup", "grep sound out", "grep sound out"),
     "dump": (DATA, "grep /motd out"),
