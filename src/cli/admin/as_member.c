@@ -61,9 +61,9 @@ static int check_backup(const struct source *own, const struct source *backup, s
     return err_set(
         e, ERR_FOREIGN,
         "%s (term %" PRIu64 ", entry %" PRIu64 ") is newer than the backup (term %" PRIu64
-        ", entry %" PRIu64 "), which may lack writes. Stop copse and move its data away "
-        "on all hosts, make the backup on this host, and restore that everywhere. But if "
-        "copse already has a leader, keep its data and replace this member",
+        ", entry %" PRIu64 "), which may lack writes. If copse has ever had a leader, keep its "
+        "data and replace this member. Otherwise stop copse and move its data away on all hosts, "
+        "make the backup on this host, and restore that everywhere",
         own->path, ours->term, ours->entry, theirs->term, theirs->entry);
 }
 

@@ -304,8 +304,8 @@ static int read_state(struct copying *c, struct err *e)
     const struct etcd_record *etcd = c->conf->etcd;
     if (etcd != NULL && (c->state->index != etcd->entry || c->state->term != etcd->term))
         return err_set(e, ERR_CORRUPT,
-                       "the backup has changed since it was made, or is a mix of two; remove it, "
-                       "and copy it again");
+                       "the backup has changed since it was made. It is a mix of two, or a server "
+                       "has run on it, and then it may hold the only copy of that server's writes");
     return 0;
 }
 

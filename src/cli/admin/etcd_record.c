@@ -79,9 +79,10 @@ int etcd_record_read(struct etcd_record *record, const char *backup, struct err 
     int rv = file_read(path, HEAD_BYTES_MAX + ROSTER_BYTES_MAX, &record->text);
     if (rv == -ENOENT || rv == -ENOTDIR)
         rv = err_set(e, ERR_FOREIGN,
-                     "%s has no record of etcd's members. Use this version to run copse backup "
-                     "--data-dir ETCD-DIR --backup-dir NEW on the host that was stopped last, and "
-                     "restore NEW on all hosts. A single server needs no backup",
+                     "%s has no record of etcd's members. If it is a backup of a copse server, "
+                     "leave out --as-member. To move from etcd, use this version to run copse "
+                     "backup --data-dir ETCD-DIR --backup-dir NEW on the host that was stopped "
+                     "last, and restore NEW on all hosts. A single etcd server needs no backup",
                      backup);
     else if (rv != 0)
         err_sys(e, -rv, "read %s", path);

@@ -98,9 +98,10 @@ static int restore(const struct session *s, const struct opts *o, const struct i
     /* Two members have not always applied the same entries: each would restore other data. */
     if (source.kind == SOURCE_ETCD && id->initial.n > 1)
         return err_set(e, ERR_FOREIGN,
-                       "%s is the directory of one member; run copse backup --data-dir %s "
-                       "--backup-dir NEW once, then restore NEW on every machine with --as-member",
-                       o->args[0], o->args[0]);
+                       "%s is the directory of one member; run copse backup --data-dir ETCD-DIR "
+                       "--backup-dir NEW on the host that was stopped last, then restore NEW on "
+                       "every host with --as-member",
+                       o->args[0]);
     if (source.kind == SOURCE_COPSE && source.salvage && opts_flag(o, "keep-index"))
         return err_set(e, ERR_USAGE,
                        "--salvage can lose writes, whose indexes must not be used again; leave "

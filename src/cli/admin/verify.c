@@ -135,9 +135,12 @@ static int verify_log(struct verifying *v, const char *dir, uint64_t cluster, bo
     int rv = wal_look(&look, &info, e);
     if (rv == 0 && info.fresh) {
         printf("log %s: empty\n", dir);
-        return fresh_is_bad ? err_set(e, ERR_CORRUPT,
-                                      "%s: there are snapshots and no log; restore a backup", dir)
-                            : 0;
+        if (!fresh_is_bad)
+            return 0;
+        return err_set(e, ERR_CORRUPT,
+                       "%s: there are snapshots and no log. If the log is elsewhere, give "
+                       "--wal-dir. Otherwise see \"Damaged files\" in repair.md",
+                       dir);
     }
     if (rv != 0)
         return rv;
@@ -148,8 +151,7 @@ static int verify_log(struct verifying *v, const char *dir, uint64_t cluster, bo
            info.records, v->entries, v->states, v->marks, info.bytes);
     if (cluster != 0 && cluster != info.cluster_id)
         return err_set(e, ERR_FOREIGN,
-                       "%s: the log belongs to cluster %" PRIx64 ", the snapshots to %" PRIx64
-                       "; put those back that belong together",
+                       "%s: the log belongs to cluster %" PRIx64 ", the snapshots to %" PRIx64,
                        dir, info.cluster_id, cluster);
     return 0;
 }

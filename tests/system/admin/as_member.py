@@ -111,6 +111,18 @@ def test_a_damaged_record_is_refused(c):
         assert message in c.refusal(backup, "--as-member", c.m1), message
 
 
+def test_no_advice_gives_up_the_writes_of_copse(c):
+    single = unpack("log-3.4", c.name)
+    used, saved = c.backup(single), c.new()
+    with Member("--data-dir", used, "--force-new-cluster") as server:
+        server.put("/new")
+        server.ctl("backup", saved)
+    said = c.refusal(used, "--as-member", single)
+    assert "may hold the only copy" in said and "remove" not in said, said
+    assert "leave out --as-member" in c.refusal(saved, "--as-member", single)
+    copse("export", "--from", str(c.restore(saved)[0]), "/new")
+
+
 def test_wrong_options_are_refused(c):
     for option in "--name", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls":
         assert "remove " + option + "\n" in c.refusal("--as-member", c.m1, option, "x", status=2)

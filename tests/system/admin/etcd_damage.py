@@ -100,8 +100,8 @@ def test_a_member_of_several():
     with tempfile.TemporaryDirectory() as top:
         data = os.path.join(unpack("cluster-3.4", top), "m1")
         error = restore(data, "--name", "a", "--initial-cluster", "a=http://localhost:2380,b=http://localhost:22380", status=1)
-        assert error.endswith("%s is the directory of one member; run copse backup --data-dir %s --backup-dir NEW once, then restore "
-                              "NEW on every machine with --as-member\n" % (data, data)), error
+        assert error.endswith("%s is the directory of one member; run copse backup --data-dir ETCD-DIR --backup-dir NEW on the host that "
+                              "was stopped last, then restore NEW on every host with --as-member\n" % data), error
 
 
 def test_etcd_is_running():
