@@ -19,9 +19,9 @@ def back_up_while(m, act, status=0):
     """Calls ACT with the path of the unfinished file, while the command waits for its response."""
     def respond(request):
         act(pathlib.Path(m.dir, "b.part"))
-        request.wfile.write(b"HTTP/1.0 200 OK\r\n\r\n" + m.ask("GET", "/v2/backup").body)
+        request.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n" + m.ask("GET", "/v2/backup").body)
     with Mock(respond) as server:
-        return m.ctl("--endpoints", server.url, "--no-sync", "--timeout", "%ds" % PATIENCE_S, "backup", "b", cwd=m.dir, status=status)
+        return m.ctl("--endpoints", server.url, "backup", "b", cwd=m.dir, status=status)
 
 
 def traced(m, injection, *words):
