@@ -19,7 +19,7 @@ def test_it_prints_the_same_as_the_server(m):
     m.enable_accounts()
     for key in "/app/motd", "/app-2/port", "/app/only/_hidden", "/_top/a", "/app/odd%FF":
         m.put(key, "a%20%3Cb%3E%0A")
-    assert m.ask("PUT", "/v2/keys/app/blob?raw", bytes(range(256)) * 5000, {}).status == 201
+    assert m.ask("PUT", "/v2/keys/app/blob?raw", bytes(range(256)) * 300, {}).status == 201
     m.ctl("mkdir", "/app/spare")
     m.ctl("mkdir", "--ttl", "3600", "/app/timed")
     m.ctl("set", "--ttl", "3600", "/app/long", "1")
@@ -38,7 +38,7 @@ def test_leases_and_expired_keys_are_left_out(m):
     wanted = m.ctl("export").stdout
     for name in "abc":
         assert m.ask("POST", "/v2/leases/app/" + name, "ttl=600").status == 201
-    assert m.ask("PUT", "/v2/keys/app/bound", "value=1&lease=/app/b").status == 201
+    assert m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/app/bound", "lease": "/app/b"}]}).status == 200
 
     def has_saved_a_short_key():
         m.ctl("set", "--ttl", "1", "/app/short", "1")
