@@ -129,6 +129,8 @@ def test_a_backup_with_fewer_members(site):
     m1.refuses("restore %s" % backup, "this host's setting join", lists + ",NAME=%s\n" % m3.peer_url)
     m1.set("COPSE_JOIN=" + m2.address)  # without this member, it names only some hosts to ask
     assert "once a majority of the 2 members runs" in m1.must("copse service restore %s" % backup)
+    for members in hosts, [m2]:
+        m2.refuses("restore %s --initial-cluster %s" % (backup, listed(members)), "a server with other data or members runs at")
 
 
 def test_bad_backups(site):
@@ -226,6 +228,17 @@ def test_disable_keeps_the_only_copy(site):
         host.disable()
         host.must("copse service restore rescue.jsonl")
         assert host.until("get --quorum /k") == files + "\n"
+
+
+def test_the_only_copy_is_saved_with_tls_and_a_password(site):
+    host, login = site.host(has_address=False), ". secure/admin/env; "
+    host.must("copse init secure m1=%s && cp secure/m1/* /etc/copse/" % host.address)
+    host.start()
+    wait_for(lambda: site.lan.sh(login + "copse set /k precious").returncode == 0, "no write", pause_s=0.2)
+    shutil.rmtree(host.data / "member")
+    line = re.search(r"on your computer:\n(.*)", host.refuses("disable"))[1]
+    wait_for(lambda: site.lan.sh(login + "cd secure;" + line).returncode == 0, line, pause_s=0.2)
+    assert "precious" in (site.lan.top / "secure/rescue.jsonl").read_text()
 
 
 def test_disable_refuses_nothing_else(site):

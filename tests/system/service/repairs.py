@@ -6,7 +6,7 @@ import re
 import shutil
 import sys
 
-from hosts import CLIENT, addresses, listed, run_on_hosts, wait_until_whole
+from hosts import addresses, listed, run_on_hosts, wait_until_whole
 from lib.harness import Skipped, wait_for
 from lib.released_program import released_program
 
@@ -135,8 +135,7 @@ def test_a_join_at_an_old_address_waits_for_all_data(site):
     site.server().paste(m3.refuses("join " + m1.address, "member remove"))
     if site.lan.sh("tc qdisc add dev %s root tbf rate 16mbit burst 64k limit 8m" % m3.machine.port).returncode != 0:
         raise Skipped("this system cannot slow a link down")
-    said = m3.must("copse service join %s && %s --no-sync --endpoints http://%s:2379 get /k" % (m1.address, CLIENT, m3.address))
-    assert said.endswith("has all data.\nsecond\n")
+    m3.must("copse service join %s && grep -r second /var/lib/copse/member" % m1.address)  # a get would wait for the data
 
 
 def test_join_records_the_hosts_that_follow(site):

@@ -112,8 +112,8 @@ def joins_and_restores_follow_each_other():
     sh(login + "copse set /k second")
     paste("admin", refuses("m3", join, "still counts this host"))
     for host in "m1", "m2":
-        on(host, "tc qdisc add dev eth0 root tbf rate 32mbit burst 64k latency 50ms")
-    on("m3", "copse service %s && copse --no-sync get /k | grep -x second" % join)
+        on(host, "tc qdisc add dev eth0 root tbf rate 8mbit burst 64k latency 50ms")
+    on("m3", "copse service %s && grep -r second /var/lib/copse/member" % join)  # a get would wait for the data
     for host in "m1", "m2":
         on(host, "tc qdisc del dev eth0 root")
 
