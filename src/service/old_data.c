@@ -91,23 +91,14 @@ int old_data_check(const char *data_dir, const char *wal_dir, struct err *e)
     return rv;
 }
 
-static int sync_parent(const char *path, struct err *e)
-{
-    char *parent = mem_printf("%.*s/.", (int)(strrchr(path, '/') - path), path);
-    int rv = diskio_sync_dir(&diskio_system, parent, e);
-
-    mem_free(parent);
-    return rv;
-}
-
 int old_data_move(const char *from, const char *to, struct err *e)
 {
     int rv = exists(to) ? -EEXIST : diskio_system.rename(NULL, from, to);
 
     if (rv != 0)
         return err_sys(e, -rv, "move %s to %s", from, to);
-    rv = sync_parent(to, e);
-    return rv == 0 ? sync_parent(from, e) : rv;
+    rv = diskio_sync_parent(to, e);
+    return rv == 0 ? diskio_sync_parent(from, e) : rv;
 }
 
 struct moving {
