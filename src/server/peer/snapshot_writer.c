@@ -29,8 +29,8 @@ static int finish(struct snapshot_writer *d, struct incoming *in)
         return err_set(&in->err, ERR_CORRUPT, "checksum %08x, sent was %08x", in->written_crc,
                        in->crc);
     if (load_finish_check(in->check, &in->err) != 0)
-        return err_wrap(&in->err, "the sender's snapshot arrived intact, but cannot be loaded. Run "
-                                  "copse verify on the sender");
+        return err_wrap(&in->err, "the sender's snapshot arrived intact, but cannot be loaded. Take "
+                                  "a backup, run copse verify on the sender, and restart it");
     rc = snapfile_commit(&in->writer, &in->err);
     if (rc != 0)
         return rc;

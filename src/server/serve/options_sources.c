@@ -167,10 +167,11 @@ static void warn_of_losers(const struct options *o, size_t row)
         return;
     for (enum option_source source = FROM_FILE; source < o->from[row]; source++)
         if ((o->beaten[row] & (1U << source)) != 0)
-            log_warn("option.overridden", LOG_S("flag", options_table[row].flag),
-                     LOG_S("winner", options_source_name(o, row, o->from[row], winner)),
-                     LOG_S("ignored", options_source_name(o, row, source, loser)),
-                     LOG_S("do", "the two differ; to keep the present value, remove the ignored one"));
+            log_warn(
+                "option.overridden", LOG_S("flag", options_table[row].flag),
+                LOG_S("winner", options_source_name(o, row, o->from[row], winner)),
+                LOG_S("ignored", options_source_name(o, row, source, loser)),
+                LOG_S("do", "the two differ; to keep the present value, remove the ignored one"));
 }
 
 static bool takes_path(const struct option_def *d)

@@ -39,7 +39,7 @@ static int take_old_name(struct options_tls *t, const char *prefix, struct err *
     if (is_set(t->ca_file) && strcmp(t->ca_file, t->old_ca_file) != 0)
         return err_set(e, ERR_USAGE,
                        "--%sca-file is the old name of --%strusted-ca-file with "
-                       "--%sclient-cert-auth: give only those two, with the CA that you trust",
+                       "--%sclient-cert-auth: leave it out",
                        prefix, prefix, prefix);
     options_replace(&t->ca_file, t->old_ca_file);
     t->cert_auth = true;
