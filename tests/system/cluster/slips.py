@@ -161,7 +161,7 @@ def test_a_client_port_in_member_add_is_named():
     with Member() as m:
         said = m.ctl("member", "add", "m2", "http://127.0.0.2:%d" % m.port).stderr
         assert "%d is the client port of default" % m.port in said and "--address" not in said, said
-        m.ctl(*re.search("  copse (member remove .*)", said)[1].split())
+        m.ctl(*re.search("  copse .*(member remove .*)", said)[1].split())
         assert len(m.members()) == 1
 
 
