@@ -1,13 +1,19 @@
 """Pastes the commands that messages advise into a shell, unchanged, beside a second server that they must not touch."""
 import os
 import re
+import shlex
 import subprocess
 import tempfile
 
 from lib.harness import PATIENCE_S
-from lib.member import Member, environment
+from lib.member import PATIENT, Member, environment
 
 AWKWARD = "it's a $name"
+# A client that names its cluster gets as much time as the tests have, because they may run on a busy machine.
+PROGRAM = """#!/bin/sh
+case $1 in --endpoints | --discovery-srv) set -- %s "$@" ;; esac
+exec %s "$@"
+"""
 
 
 def commands_in(message):
@@ -22,8 +28,10 @@ class Shell:
         self.other = Member()
         self.home = tempfile.mkdtemp(dir=self.other.dir)
         programs = tempfile.mkdtemp(dir=self.other.dir)
-        for name in "copse", "etcdctl":
-            os.symlink(os.path.abspath(os.environ["COPSE"]), os.path.join(programs, name))
+        for name, first_words in ("copse", []), ("etcdctl", ["etcdctl"]):
+            text = PROGRAM % (shlex.join(PATIENT), shlex.join([os.path.abspath(os.environ["COPSE"]), *first_words]))
+            # If we wrote it ourselves, the child of another thread could hold it open, and it could not be run.
+            subprocess.run(["install", "/dev/stdin", os.path.join(programs, name)], input=text, text=True, check=True)
         self.env = environment(PATH=programs + os.pathsep + os.environ["PATH"], COPSE_ENDPOINTS=self.other.url)
 
     def __enter__(self):

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import sys
 from urllib.parse import quote
 
@@ -125,7 +126,7 @@ def test_the_recipes_for_large_copies():
     section = page.split(".Ss Large copies")[1].split(".Ss")[0].replace("\\e", "\\")
     for recipe, key in zip(re.findall(r"(?s)\n\$ (.*?)\.Ed", section), ("/_k", ""), strict=True):
         with Member() as m, Shell() as shell:
-            line = "export COPSE_ENDPOINTS=%s; %s" % (m.url, recipe)
+            line = 'copse() { %s "$@"; }; %s' % (shlex.join(m.ctl_words()), recipe)
             shell.types(line, status=4)
             assert tree(m, "/b") is None
             for value, status in ("%FF", 0), ("later", 4):
