@@ -12,7 +12,7 @@ from lib.harness import run, wait_for
 from lib.member import PATIENT, Member, environment, free_url
 from lib.paste import AWKWARD, Shell, commands_in
 from lib.ports import refusing_port
-from system.push.sending import behind_tls_proxy
+from system.push.middlemen import behind_tls_proxy
 from system.rollout.machines import on_a_terminal
 
 KEY = "/" + AWKWARD
