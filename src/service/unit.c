@@ -3,6 +3,7 @@
 #include "base/durable_file.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "server/serve/serve.h"
 #include "service/systemctl.h"
 #include "storage/disk/diskio.h"
 
@@ -91,7 +92,7 @@ bool unit_may_lack_files(const struct unit *u)
     bool holds_deleted = diskio_system.list(NULL, descriptors, stop_at_deleted, descriptors) > 0;
 
     mem_free(descriptors);
-    return holds_deleted || strstr(u->status, "write-ahead log") != NULL;
+    return holds_deleted || span_starts(span_of(u->status), SPAN(SERVE_STATUS_LOG_FULL));
 }
 
 static int sync_wants(void *e, const char *name)

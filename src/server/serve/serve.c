@@ -417,7 +417,7 @@ static void tell_manager(struct server *s)
     }
     engine_figures(s->engine, &f);
     systemd_tell(&s->systemd, "STATUS=%s, index %llu",
-                 f.log_full ? "serving without disk space for the write-ahead log"
+                 f.log_full                     ? SERVE_STATUS_LOG_FULL
                  : f.now[FIGURE_IS_LEADER]      ? "serving as leader"
                  : engine_has_leader(s->engine) ? "serving as follower"
                                                 : "serving without a leader",

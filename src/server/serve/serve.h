@@ -3,6 +3,10 @@
 
 #include "base/err.h"
 
+/* How the status for systemd begins while the log is full or its files are gone. `copse service`
+ * reads it, also from a server of an earlier release, so the words must stay. */
+#define SERVE_STATUS_LOG_FULL "serving without disk space for the write-ahead log"
+
 /* argv[0] is the program, flags from argv[1] on. The exit code is 0 after a clean stop, 1 when it
  * could not start, 2 for wrong flags. */
 CP_NORETURN void serve_main(int argc, char **argv);

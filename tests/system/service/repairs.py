@@ -261,7 +261,8 @@ def test_a_single_server_never_starts_empty_after_a_restore(site):
     host.variables.write_text("COPSE_NAME=m1\nCOPSE_ADDRESS=" + host.address)  # without the end of the line
     host.start()
     backup, before = host.back_up(), host.variables.read_text()
-    assert re.search(r"^taken at \d{4}-\d\d-\d\d \d\d:\d\d UTC, with 1 key\nsound\n$", site.lan.must("copse verify %s" % backup), re.M)
+    assert re.search(r"^taken at \d{4}-\d\d-\d\d \d\d:\d\d UTC, with 1 key\nauthentication is disabled in this backup\nsound\n$",
+                     site.lan.must("copse verify %s" % backup), re.M)
     host.until("set /k second")
     for has_data in True, False:
         host.disable()
