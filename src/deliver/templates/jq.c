@@ -38,13 +38,18 @@ static bool is_in_word(struct span text, size_t at)
     return at < text.len && (isalnum((unsigned char)text.ptr[at]) || text.ptr[at] == '_');
 }
 
-bool jq_has_word(struct span program, struct span word)
+static bool has_word(struct span program, struct span word)
 {
     for (size_t i = 0; i < program.len; i++) {
         if (span_starts(span_from(program, i), word) && !is_in_word(program, i + word.len))
             return true;
     }
     return false;
+}
+
+bool jq_gets_file(struct span program)
+{
+    return has_word(program, SPAN("$file")) && !has_word(program, SPAN("$ARGS"));
 }
 
 uint32_t jq_find_null(struct span output)

@@ -6,7 +6,8 @@
 /* Whether there is more than comments, imports and definitions. If not, jq 1.6 prints its whole
  * input. */
 bool jq_has_expression(struct span program);
-/* Whether the text has `word`, other than as the start of a longer name. */
-bool jq_has_word(struct span program, struct span word);
+/* Whether to define $file; see named_files.h. The variable also shows in $ARGS, so it would change
+ * the output of a program that reads $ARGS. */
+bool jq_gets_file(struct span program);
 /* The first line of `output` with the word null, which jq prints for a missing name; or 0. */
 uint32_t jq_find_null(struct span output);

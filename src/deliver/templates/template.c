@@ -220,8 +220,7 @@ static enum exit_status run_program(struct job *job, const struct engine *engine
     struct shell_command command = prepare_command(job, render != NULL ? "render" : words[0]);
 
     command.text = render;
-    /* Other templates do not get $file, because it would show in their $ARGS. */
-    command.words = engine == JQ && jq_has_word(template, SPAN("$file")) ? words_with_mark : words;
+    command.words = engine == JQ && jq_gets_file(template) ? words_with_mark : words;
     command.variables = variables;
     command.input = job->in->json;
     command.output = output;

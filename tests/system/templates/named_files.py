@@ -176,5 +176,11 @@ def test_jq_gets_file_only_where_it_is_named(r):
     assert r.delivered(*PULL) == {"a": b"{}\n", "b": b'[\n  "own",\n  "c",\n  "1"\n]\n'}
 
 
+def test_jq_finds_no_file_in_its_arguments(r):
+    needs("jq")
+    r.store({"v.json": '{"a": "own"}', "t/a.jq": '($ARGS.named.file // "app.log") as $file | $file', "t/b.jq": ".a as $file | $ARGS.named"})
+    assert r.delivered(*PULL) == {"a": b"app.log\n", "b": b"{}\n"}
+
+
 if __name__ == "__main__":
     main()
