@@ -18,6 +18,7 @@ class Loop(threading.Thread):
                 self.count += 1
         except Exception as e:
             self.error = e
+            raise  # so that the case fails even if it never calls finish()
 
     def stop(self):
         self.stops = True

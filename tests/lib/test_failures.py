@@ -16,6 +16,7 @@ from lib.member import Member, copse
 SCRIPT = """
 import sys, threading
 from lib.harness import run
+from lib.loop import Loop
 
 def good():
     pass
@@ -122,6 +123,11 @@ def test_a_thread_fails_its_case():
 
 def test_a_thread_outside_a_case_fails_the_script():
     assert [outcome("in_a_thread(%s)" % target)[0] for target in ("good", "bad", "sys.exit")] == [0, 1, 1]
+
+
+def test_a_loop_fails_the_script_even_without_finish():
+    status, output = outcome("loop = Loop(bad); loop.start(); loop.join()")
+    assert status == 1 and "1 + 1 == 3" in output
 
 
 def test_a_case_that_exits_has_failed():
