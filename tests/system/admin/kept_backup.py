@@ -67,13 +67,15 @@ def test_the_timer_keeps_the_last_backup_before_each_loss(m):
         assert m.start().get("/a") == value and m.stop() == 0
 
 
-def test_the_first_run_after_an_upgrade_keeps_the_highest_hour(m):
+def test_the_first_run_after_an_upgrade_keeps_the_hour_before_each_loss(m):
     top = pathlib.Path(m.dir)
-    for indexes in (1000, 900, 1), (1, 1000, 900), (900, 1, 1000):
-        for hour, index in zip(("08", "09", "23"), indexes):
-            (top / (hour + ".jsonl")).write_bytes(with_index(m, index))
-        assert run_timer(m, "09") == ["latest-1.jsonl.kept"]
-        assert b',"index":1000,' in (top / "latest-1.jsonl.kept").read_bytes()
+    for indexes, kept in ((1, 900, 1000), [1000]), ((900, 1000, 1), [1000]), ((1000, 400, 500), [1000, 500]), ((1000, 500, 1), [1000, 500]):
+        saved = {index: with_index(m, index) for index in indexes}
+        for hour, index in enumerate(indexes, start=22):
+            path = top / ("%02d.jsonl" % (hour % 24))
+            path.write_bytes(saved[index])
+            os.utime(path, (hour * 3600, hour * 3600))
+        assert [(top / name).read_bytes() for name in run_timer(m, "00")] == [saved[index] for index in kept]
         for path in top.glob("latest*"):
             path.unlink()
 
@@ -81,6 +83,13 @@ def test_the_first_run_after_an_upgrade_keeps_the_highest_hour(m):
 def test_an_upgrade_without_a_loss_is_silent(m):
     m.ctl("backup", "08.jsonl", cwd=m.dir)
     assert not run_timer(m, "09")
+
+
+def test_a_link_to_the_newest_hour_stops_no_backup(m):
+    top, precious = pathlib.Path(m.dir), with_index(m, 500)
+    (top / "08.jsonl").write_bytes(precious)
+    (top / "latest.jsonl").symlink_to("08.jsonl")
+    assert [(top / name).read_bytes() for name in run_timer(m, "08")] == [precious]
 
 
 def test_the_file_of_an_interrupted_timer_costs_no_backup(m):
