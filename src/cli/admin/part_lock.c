@@ -43,7 +43,8 @@ static int open_and_lock(const char *path, int flags, struct err *e)
     int fd = open(path, O_WRONLY | O_CLOEXEC | flags, 0600);
 
     if (fd < 0)
-        return err_sys(e, errno, "create %s", path);
+        return err_sys(e, errno, "%s %s",
+                       (flags & O_CREAT) != 0 ? "create" : "open the unfinished backup", path);
 
     bool is_held = fcntl(fd, F_OFD_SETLK, &byte) != 0 && (errno == EAGAIN || errno == EACCES);
 

@@ -9,7 +9,7 @@ import pathlib
 import subprocess
 import sys
 
-from lib.harness import PATIENCE_S, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.member import Member, copse, environment
 from lib.mock import Mock
 from system.durable.system_calls import needs_tracing
@@ -73,6 +73,28 @@ def test_a_leftover_is_replaced_and_never_written_to(m):
     part.symlink_to(public)
     assert "is in the way" in m.ctl("backup", str(path), status=1).stderr
     assert public.read_bytes() == b"half" and part.is_symlink()
+
+
+def test_the_leftover_of_another_user_is_replaced_if_it_can_be_locked(m):
+    """Without its capabilities, root has only the rights that a share gives it."""
+    needs("setpriv")
+    squashed = ["setpriv", "--bounding-set", "-dac_override,-fowner"]
+    if os.geteuid() != 0 or subprocess.run([*squashed, "true"], check=False).returncode != 0:
+        raise Skipped("only root can give a file away")
+    path, part = pathlib.Path(m.dir, "b"), pathlib.Path(m.dir, "b.part")
+    for prefix, mode, is_replaced in ([], 0o600, True), (squashed, 0o666, True), (squashed, 0o600, False):
+        path.write_bytes(b"earlier")
+        part.write_bytes(b"half")
+        part.chmod(mode)
+        os.chown(part, 7, 7)
+        with part.open("rb") as leftover:
+            done = subprocess.run(prefix + m.ctl_words("backup", str(path)), env=environment(), capture_output=True, text=True,
+                                  timeout=PATIENCE_S, check=False)
+            assert leftover.read() == b"half"
+        if is_replaced:
+            assert "verified" in done.stdout and path.stat().st_uid == 0 and not part.exists(), done
+        else:
+            assert done.returncode == 1 and "open the unfinished backup" in done.stderr and path.read_bytes() == b"earlier", done
 
 
 def test_a_finished_directory_is_locked_and_has_no_open_file(m):
