@@ -23,7 +23,8 @@ static int check_options(const struct opts *o, struct err *e)
     if (o->args_count > 0 && opts_flag(o, "salvage"))
         return err_set(e, ERR_USAGE,
                        "--salvage: a damaged log cannot show whether the backup lacks writes. Move "
-                       "the other hosts, and then replace this member");
+                       "the other hosts, and then replace this member. For a single server, leave "
+                       "out the backup");
     return o->args_count > 0 ? admin_check_argument(o, "", e) : 0;
 }
 
@@ -79,7 +80,8 @@ static const struct command_member *find_self(const struct source *own, const st
     if (all->n == 0)
         err_set(e, ERR_FOREIGN,
                 "%s has no members that copse can use: each needs a peer URL with http or https. "
-                "Restore it without --as-member",
+                "Restore it without --as-member. For a cluster, give the same backup and "
+                "--initial-cluster on all hosts, or each becomes a cluster of its own",
                 from->path);
     else if (self == NULL)
         err_set(e, ERR_FOREIGN,

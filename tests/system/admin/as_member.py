@@ -123,6 +123,20 @@ def test_no_advice_gives_up_the_writes_of_copse(c):
     copse("export", "--from", str(c.restore(saved)[0]), "/new")
 
 
+def test_the_advice_fits_a_single_server_and_a_cluster(c):
+    single, backup = unpack("log-3.4", c.name), c.backup(c.m1)
+    assert "For a single server, leave out the backup" in c.refusal(c.backup(single), "--as-member", single, "--salvage", status=2)
+    c.restore("--as-member", single, "--salvage")
+    record = pathlib.Path(backup, "member/etcd-cluster")
+    record.write_text(record.read_text().replace('"peerURLs":["http:', '"peerURLs":["unix:'))
+    assert "--initial-cluster on all hosts" in c.refusal(backup, "--as-member", c.m1)
+    urls = {"a": "http://localhost:2380", "b": "http://localhost:22380"}
+    members = ",".join("%s=%s" % member for member in urls.items())
+    first, second = (c.restore(backup, "--name", name, "--initial-advertise-peer-urls", url, "--initial-cluster", members)[0]
+                     for name, url in urls.items())
+    assert founding_id(first) == founding_id(second)
+
+
 def test_wrong_options_are_refused(c):
     for option in "--name", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls":
         assert "remove " + option + "\n" in c.refusal("--as-member", c.m1, option, "x", status=2)
