@@ -26,7 +26,7 @@ void shell_quote(struct buf *out, struct span word)
 void shell_word(struct buf *out, struct span word)
 {
     if (!text_can_be_shown(word))
-        buf_lit(out, "NAME");
+        buf_lit(out, "(NAME)");
     else if (word.len > 0 && shell_word_is_plain(word))
         buf_span(out, word);
     else

@@ -8,5 +8,5 @@ bool shell_word_is_plain(struct span word);
 /* Appends `word` in single quotes, so that sh reads exactly these bytes. */
 void shell_quote(struct buf *out, struct span word);
 /* Appends a word of a command that a message advises, in quotes only if it needs them. A word that
- * a terminal cannot show becomes NAME. */
+ * a terminal cannot show becomes (NAME), which the shell refuses. */
 void shell_word(struct buf *out, struct span word);

@@ -144,14 +144,16 @@ static bool refuse_file_for_directory(struct planner *p, struct span dir)
     return false;
 }
 
-/* Whether the node ahead, or one below it, expires, as the keys of running programs do. */
-static bool holds_expiring(const struct planner *p)
+/* Whether the node ahead, or one below it, expires, as the keys of running programs do, or is
+ * hidden from a user who checks with ls. */
+static bool holds_expiring_or_hidden(const struct planner *p)
 {
     const struct listing_node *nodes = p->present->nodes;
 
     for (size_t i = p->at;
          i < p->present->count && key_path_is_within(nodes[i].key, nodes[p->at].key); i++) {
-        if (nodes[i].has_expiration)
+        if (nodes[i].has_expiration ||
+            span_contains(span_from(nodes[i].key, nodes[p->at].key.len), SPAN("/_")))
             return true;
     }
     return false;
@@ -160,7 +162,7 @@ static bool holds_expiring(const struct planner *p)
 /* Advises no --delete, which would also remove all other keys that the source lacks. */
 static bool refuse_other_kind(struct planner *p, const struct listing_node *n)
 {
-    if (!holds_expiring(p))
+    if (!holds_expiring_or_hidden(p))
         p->plan->obstacle = n;
     return refuse(p, n->key,
                   n->dir ? "is a directory on the server, but a value in the source"

@@ -81,6 +81,14 @@ def test_no_deletion_is_advised_past_canaries_or_of_a_lock():
         assert m.ask("POST", "/v2/leases/d/a/_lock", "ttl=900").status < 300
         assert user.types("copse push d /d").stderr == refusal
         assert User(m, shell, REPO + "; copse set --ttl 900 /d/a/b 1").types("copse push d /d").stderr == refusal
+        assert User(m, shell, REPO + "; copse set /d/a/_hidden 1").types("copse push d /d").stderr == refusal
+
+
+def test_a_name_that_cannot_be_shown_deletes_no_other_key():
+    with Machine() as m, Shell() as shell:
+        user = User(m, shell, REPO + "; copse set '/d\x1b/a/b' 1; copse set /NAME/k kept")
+        done = shell.pastes(user.types("copse push d '/d\x1b'").stderr, status=None)
+        assert done.returncode != 0 and m.get("/NAME/k") == "kept"
 
 
 def add_options(rows):
