@@ -124,10 +124,9 @@ static json_t *fetch_changes(struct session *s, const struct opts *o, struct fai
              json_is_true(json_object_get(page, "more")));
 
     if (page != NULL && json_array_size(json_object_get(page, "rules")) == 0) {
-        buf_printf(&f->text, "%s keeps no history.", key);
-        buf_lit(&f->advice, "Begin one with: ");
-        advised_command_add(&f->advice, &s->client.command_start, "history --keep 30d",
-                            span_of(key));
+        /* The key may be a value, and a rule for it would block one for its directory. */
+        buf_printf(&f->text,
+                   "%s keeps no history. To begin one, name a directory, and add --keep 30d", key);
         json_decref(page);
         page = NULL;
     }

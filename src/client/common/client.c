@@ -5,10 +5,12 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/url.h"
+#include "base/proto/v2.h"
 #include "base/text_quote.h"
 #include "base/voice.h"
 #include "client/common/password.h"
 #include "client/common/refusal.h"
+#include "client/common/reply.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -117,8 +119,11 @@ static void describe(const struct client *c, const struct endpoint *to, const ch
     call->password = c->password;
     if (!c->debug)
         return;
-    buf_printf(&line, "cURL Command: curl -X %s %s", r->method,
-               endpoints_may_hold_password(span_of(to->path)) ? to->text : url);
+
+    bool hides_url =
+        strchr(to->root, '?') != NULL || endpoints_may_hold_password(span_of(to->path));
+
+    buf_printf(&line, "cURL Command: curl -X %s %s", r->method, hides_url ? to->text : url);
     if (r->has_password && voice_get() == VOICE_PLAIN) { /* quirk: etcdctl prints it (debug) */
         buf_lit(&line, " -d BODY-WITH-PASSWORD");
     } else if (r->body != NULL) {
@@ -298,6 +303,8 @@ static int take_response(struct client *c, const struct http_reply *reply, struc
     buf_clear(&c->lacks);
     buf_span(&c->lacks, buf_as_span(&reply->lacks));
     show_warning(c, &reply->warning);
+    if (reply->status == 404 && reply_code(reply) == V2_NO_HISTORY) /* it says how to begin one */
+        advised_command_explain_start(&f->advice, &c->command_start);
     client_name_refused_user(c, reply, f);
     return refusal_of_request(reply, f);
 }

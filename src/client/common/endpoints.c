@@ -158,9 +158,10 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
 
     int rc = divide(&one, entry, buf_as_span(&text), scheme, why);
 
-    /* Most passwords make the port invalid, but kim:sesame@host is a URL of the scheme kim. */
+    /* Most passwords make the port invalid, but kim:sesame@host is a URL of the scheme kim. A
+     * query may hold a token. */
     hide_passwords(&text);
-    one.text = copy(buf_as_span(&text));
+    one.text = copy(span_make(text.ptr, find(buf_as_span(&text), '?')));
     buf_fini(&text);
     append(e, one);
     return rc;

@@ -83,14 +83,17 @@ static void judge_refusal(struct push *p, const struct http_reply *reply)
 }
 
 /* Only a message can get a warning: that no history keeps it. */
-static void show_warning(const struct http_reply *reply)
+static void show_warning(const struct client *c, const struct http_reply *reply)
 {
     json_t *root = json_loadb(reply->body.ptr, reply->body.len, JSON_ALLOW_NUL, NULL);
     struct buf text = {0};
 
     preview_text(&text, node_text(root, "warning"));
-    if (text.len > 0)
-        fprintf(stderr, "Warning: %s\n", buf_cstr(&text));
+    if (text.len > 0) {
+        buf_char(&text, '\n');
+        advised_command_explain_start(&text, &c->command_start);
+        fprintf(stderr, "Warning: %s", buf_cstr(&text));
+    }
     buf_fini(&text);
     json_decref(root);
 }
@@ -105,7 +108,7 @@ static enum exit_status send_plan(struct push *p, const struct push_plan *plan)
     if (rc != 0)
         judge_refusal(p, &reply);
     else if (p->rules.message.len > 0 && p->commit.len == 0)
-        show_warning(&reply);
+        show_warning(&p->session->client, &reply);
     http_reply_fini(&reply);
     return rc == 0 ? EXIT_FINE : rc == ERR_USAGE ? EXIT_ARGUMENTS : session_status_of(&p->fail);
 }

@@ -88,8 +88,16 @@ def test_tls_and_a_password_file(shell):
 
 def test_history(shell):
     with Member() as m:
-        shell.pastes(m.ctl("history", KEY, status=4).stderr)
-        m.ctl("history", KEY)
+        said = m.ctl("history", KEY, status=4).stderr
+        assert "add --keep" in said and not commands_in(said)
+        shell.types("echo 1 >k")
+        for words in (["push", "-m", "why", shell.home, KEY], ["get", "--at", "1", KEY + "/k"], ["ls", "--at", "1", KEY],
+                      ["export", "--at", "1", KEY], ["rollback", KEY]):
+            said = m.ctl(*words, status=None).stderr
+            assert "the option --keep" in said
+            start, = commands_in(said)
+            shell.types(start + " history --keep 30d " + shlex.quote(KEY))
+            m.ctl("history", "--off", KEY)
 
 
 def test_members(shell):
@@ -107,7 +115,7 @@ def test_members(shell):
 def test_no_password_is_printed(shell):
     host = "127.0.0.1:%d" % refusing_port()
     lists = ("http://kim:sesame@" + host, "http://kim:sesame,sesame@" + host, "kim:sesame@" + host, "http://%s?password=sesame" % host,
-             "http://%s/sesame@%s" % (host, host))
+             "http://%s/sesame@%s" % (host, host), "http://%s/?token=sesame" % host)
     with Member() as m:
         lines = ["--debug --endpoints '%s' %s" % (urls, command) for urls in lists for command in ("get /k", "status")]
         lines += ["-ukim:sesame get /k", "get -ukim:sesame /k", "get /k --password=sesame",
@@ -118,7 +126,8 @@ def test_no_password_is_printed(shell):
                 done = shell.types(program + line, status=None)
                 assert done.returncode != 0 and "sesame" not in done.stdout + done.stderr, done
         assert "sesame" not in m.ctl("--debug", "user", "add", "kim:sesame").stderr
-        said = m.ctl("--endpoints", m.url + "/?token=sesame", "history", KEY, status=4).stderr
+        make_expiring_directory(m)
+        said = m.ctl("--endpoints", m.url + "/?token=sesame", "mv", KEY, "/moved", status=1).stderr
         assert "sesame" not in said and "invalid endpoint" in shell.pastes(said, status=1).stderr
 
 

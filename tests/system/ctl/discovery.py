@@ -68,6 +68,32 @@ def test_advice_reaches_the_discovered_cluster(_, names):
         assert [url] in [member["peerURLs"] for member in m.members()]
 
 
+def test_advice_is_short_only_with_default_settings(*_):
+    """It is here because it needs the default port, and so a network of its own."""
+    m, default = Member(), "http://127.0.0.1:2379"
+    m.flags += ["--listen-client-urls", m.url + "," + default]
+    move = shlex.join(["copse", *PATIENT, "mv", "--replace", "/a", "/b"])
+    with m, Shell() as shell:
+        def advice_after(line):
+            m.ctl("setdir", "--ttl", "900", "/a")
+            m.put("/a/k")
+            command, = commands_in(shell.types(line, status=1).stderr)
+            return command
+
+        shell.types(advice_after("COPSE_ENDPOINTS= " + move))
+        del shell.env["COPSE_ENDPOINTS"]
+        shell.types(move)
+        command = advice_after(move)
+        assert command == "copse updatedir /a"
+        shell.types(command + " " + shlex.join(PATIENT))
+        shell.types(move)
+
+
+def test_no_error_shows_a_query_after_the_host(*_):
+    got = run("--debug", "--endpoints", "http://127.0.0.1?token=sesame", "get", "/k")
+    assert "refused" in got.stderr and "sesame" not in got.stdout + got.stderr, got
+
+
 def test_proxies(*_):
     """The proxy answers as a server does, and sees whole URLs."""
     with MockMember() as proxy, MockMember() as server:

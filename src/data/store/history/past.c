@@ -120,9 +120,8 @@ enum v2_code past_resolve(const struct version *v, struct span key, const struct
     const struct past_rule *rule = past_rule_of(v->past, key);
     if (rule == NULL) {
         buf_span(cause, key);
-        buf_lit(
-            cause,
-            ": to keep it from now on, use `copse history --keep 30d DIR` or PUT /v2/history/DIR");
+        buf_lit(cause, ": to keep it from now on, use the option --keep of copse history, or PUT "
+                       "/v2/history/DIR");
         return V2_NO_HISTORY;
     }
     if (when->kind == PAST_AT_TIME)
