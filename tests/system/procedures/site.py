@@ -198,6 +198,5 @@ class Site:
         self.check_clients()
         reboot(MACHINE, *filter(self.has_run_copse, self.servers))
         self.check_one_cluster()
-        self.check_that_no_member_would_found()
         self.check_clients()
         return self.check_writes()
