@@ -3,7 +3,6 @@
 #include "client/common/endpoints.h"
 #include "base/err.h"
 #include "base/hash.h"
-#include "base/hide_passwords.h"
 #include "base/mem.h"
 #include "base/proto/url.h"
 #include "base/text_quote.h"
@@ -127,6 +126,23 @@ static void append(struct endpoints *e, struct endpoint one)
     e->items[e->count++] = one;
 }
 
+/* Anything before an "@" may be a password, and a query may hold a token. Most passwords make the
+ * port invalid, but kim:sesame@host is a URL of the scheme kim. */
+static char *copy_without_secrets(struct span url)
+{
+    const char *at = memrchr(url.ptr, '@', url.len);
+    size_t start = at != NULL ? (size_t)(at + 1 - url.ptr) : 0, end = find(url, '?');
+    struct buf shown = {0};
+
+    buf_printf(&shown, "%s%.*s", at != NULL ? "(hidden)@" : "",
+               start < end ? (int)(end - start) : 0, url.ptr + start);
+
+    char *text = copy(buf_as_span(&shown));
+
+    buf_fini(&shown);
+    return text;
+}
+
 int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
 {
     struct endpoint one = {0};
@@ -158,10 +174,7 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
 
     int rc = divide(&one, entry, buf_as_span(&text), scheme, why);
 
-    /* Most passwords make the port invalid, but kim:sesame@host is a URL of the scheme kim. A
-     * query may hold a token. */
-    hide_passwords(&text);
-    one.text = copy(span_make(text.ptr, find(buf_as_span(&text), '?')));
+    one.text = copy_without_secrets(buf_as_span(&text));
     buf_fini(&text);
     append(e, one);
     return rc;

@@ -119,7 +119,11 @@ static int take_initial_cluster(struct bootstrap *b, const struct options *o, st
     }
     int rv = initial_cluster_parse(&b->initial, text, span_of(o->initial_cluster_token),
                                    "initial-cluster", e);
-    if (rv == 0 && (is_new(o) || !OPTIONS_GIVEN(o, initial_advertise_peer_urls)))
+    if (rv != 0) {
+        buf_fini(&alone);
+        return options_blame_urls(o, offsetof(struct options, initial_cluster), e);
+    }
+    if (is_new(o) || !OPTIONS_GIVEN(o, initial_advertise_peer_urls))
         rv = initial_cluster_self(&b->initial, text, span_of(o->name), o->advertise_peer.text,
                                   o->advertise_peer.n, &self, e);
     buf_fini(&alone);

@@ -206,8 +206,8 @@ static int find_proxied(const struct options *o, const struct discovery_calls *c
         rv = check_proxied(o, e);
         buf_span(&members, span_of(o->initial_cluster));
     }
-    if (rv == 0)
-        rv = take_peer_urls(buf_cstr(&members), flag, proxied, e);
+    if (rv == 0 && take_peer_urls(buf_cstr(&members), flag, proxied, e) != 0)
+        rv = options_blame_urls(o, offsetof(struct options, initial_cluster), e);
     buf_fini(&members);
     return rv;
 }

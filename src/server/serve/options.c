@@ -121,7 +121,8 @@ int options_set(struct options *o, const struct option_def *d, const char *value
     if (source != FROM_DEFAULT)
         options_replace(&o->given[row], value);
     if (d->group == GROUP_REFUSED && (d->fallback == NULL || strcmp(value, d->fallback) != 0))
-        return err_set(e, ERR_USAGE, "%s=%s is not supported: %s", spoken, value, d->text);
+        return err_set(e, ERR_USAGE, "%s=%s is not supported: %s", spoken,
+                       strchr(value, '@') != NULL ? "(hidden)" : value, d->text);
     if (has_field(d) && !store((char *)o + d->at, d->type, value))
         return err_set(e, ERR_USAGE, "invalid value \"%s\" for %s: it takes %s", value, spoken,
                        takes[d->type]);

@@ -88,6 +88,9 @@ bool options_given(const struct options *o, size_t offset);
 /* Names the variable or file from which that setting comes, at the end of E. Returns E's code. */
 int options_blame(const struct options *o, size_t offset, struct err *e);
 #define OPTIONS_BLAME(o, field, e) options_blame((o), offsetof(struct options, field), (e))
+/* The same for URLs that cannot be parsed. If they have an "@", E no longer quotes them, because
+ * nobody can tell where a password begins and ends. */
+int options_blame_urls(const struct options *o, size_t offset, struct err *e);
 /* The same for a failure to open the data directory. Adds a chown command, if that helps. */
 int options_blame_data_dir(const struct options *o, struct err *e);
 /* Warns of sources that differ, of paths in quotes, and of a data directory that is not used. Call

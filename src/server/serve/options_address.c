@@ -78,7 +78,7 @@ static int take_address(struct options *o, struct member_address *a, struct err 
 
     if (member_address_read(a, span_of(o->address), ADDRESS_FORM, e) != 0) {
         err_wrap(e, "--address %.100s", o->address);
-        return OPTIONS_BLAME(o, address, e);
+        return options_blame_urls(o, offsetof(struct options, address), e);
     }
     set_listen_url(o, AT(listen_client_urls), a, CLIENT_PORT, has_certificate(&o->client_tls));
     bool is_told_plain = is_users(o, AT(initial_advertise_peer_urls)) &&
@@ -164,7 +164,7 @@ static int take_join(struct options *o, struct loopback *loopback, struct err *e
     options_replace(&o->discovery, "");
     options_replace(&o->discovery_srv, "");
     buf_fini(&urls);
-    return rv == 0 ? 0 : OPTIONS_BLAME(o, join, e);
+    return rv == 0 ? 0 : options_blame_urls(o, offsetof(struct options, join), e);
 }
 
 static void note_initial_cluster(struct loopback *loopback, const struct options *o)

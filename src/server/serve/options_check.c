@@ -91,7 +91,7 @@ static int take_urls(struct options *o, size_t offset, struct url_list *list, st
     char *text = *(char **)((char *)o + offset);
     if (text[0] == '\0' && d->fallback[0] == '\0')
         return 0;
-    return parse_urls(list, text, d->flag, e) == 0 ? 0 : options_blame(o, offset, e);
+    return parse_urls(list, text, d->flag, e) == 0 ? 0 : options_blame_urls(o, offset, e);
 }
 
 static int check_advertised(const struct options *o, size_t offset, const struct url_list *list,
@@ -104,7 +104,7 @@ static int check_advertised(const struct options *o, size_t offset, const struct
         err_set(e, ERR_USAGE, "--%s: %s; write http://HOST:PORT, or http://[ADDRESS]:PORT for IPv6",
                 options_table[options_row(offset)].flag, buf_cstr(&why));
         buf_fini(&why);
-        return options_blame(o, offset, e);
+        return options_blame_urls(o, offset, e);
     }
     return 0;
 }

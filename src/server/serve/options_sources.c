@@ -43,6 +43,17 @@ int options_blame(const struct options *o, size_t offset, struct err *e)
     return e->code;
 }
 
+int options_blame_urls(const struct options *o, size_t offset, struct err *e)
+{
+    size_t row = options_row(offset);
+    if (o->given[row] != NULL && strchr(o->given[row], '@') != NULL)
+        err_set(e, e->code,
+                "--%s is invalid, and is not shown because it may hold a password. Write it "
+                "without \"@\" and the login before that",
+                options_table[row].flag);
+    return options_blame(o, offset, e);
+}
+
 /* Whether a user or group other than root's and ours owns the data in DIR. If that is missing or
  * hidden, the nearest directory above it counts. */
 static bool is_another_users(const char *dir)

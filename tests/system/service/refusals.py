@@ -205,7 +205,7 @@ def test_no_error_shows_a_password(site):
     host.set("COPSE_JOIN=http://kim:sesame@10.0.0.250:x")
     for words in "show", "disable", "set-aside":
         said = host.sh("copse service " + words).stderr
-        assert "@10.0.0.250" in said and "sesame" not in said
+        assert "may hold a password" in said and "sesame" not in said
 
 
 def test_a_running_server_whose_files_are_gone(site):
