@@ -166,6 +166,13 @@ static enum v2_code judge_steps(const struct api_call *call, struct span key, ui
     return V2_TOO_MANY_KEYS;
 }
 
+static const char *steps_advice(const struct history_request *h)
+{
+    return h->rollback == HISTORY_UNDO_CHANGE
+               ? "`copse rollback --in-steps --to INDEX`, which undoes all later changes too"
+               : "`copse rollback --in-steps`";
+}
+
 static enum v2_code judge(const struct api_call *call, const struct history_request *h, uint64_t to,
                           const struct rollback *plan, struct buf *cause)
 {
@@ -182,10 +189,9 @@ static enum v2_code judge(const struct api_call *call, const struct history_requ
     if (plan->complete || (h->partial && h->rollback == HISTORY_GO_BACK))
         return judge_steps(call, h->key, to, plan, cause);
     buf_printf(cause,
-               "%" PRIu64 " changes do not fit into one transaction: use `copse rollback "
-               "--in-steps%s`, or repeat the request with \"to\" and \"partial\"",
-               plan->written + plan->deleted,
-               h->rollback == HISTORY_UNDO_CHANGE ? " --to INDEX" : "");
+               "%" PRIu64 " changes do not fit into one transaction: use %s, or repeat the "
+               "request with \"to\" and \"partial\"",
+               plan->written + plan->deleted, steps_advice(h));
     return V2_TOO_MANY_KEYS;
 }
 
@@ -272,10 +278,8 @@ static enum v2_code plan_within_memory(const struct api_call *call, const struct
 static void advise_steps(struct api_reply *out, const struct history_request *h)
 {
     struct buf cause = {0};
-    buf_printf(&cause,
-               "the changes do not fit into memory at once: use `copse rollback --in-steps%s`, or "
-               "raise --max-memory",
-               h->rollback == HISTORY_UNDO_CHANGE ? " --to INDEX" : "");
+    buf_printf(&cause, "the changes do not fit into memory at once: use %s, or raise --max-memory",
+               steps_advice(h));
     api_reply_fini(out);
     api_error(out, V2_NO_MEMORY, buf_as_span(&cause), 0);
     buf_fini(&cause);

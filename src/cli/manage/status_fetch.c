@@ -316,8 +316,9 @@ static void add_stranger(struct response *best, struct response *r)
         add_problem(best->status, SPAN("other_members"), &message,
                     SPAN("If members have just changed, ask again. Otherwise the cluster has "
                          "split: compare both sides with copse dump. Stop one side, move its data "
-                         "away, and add its members to the other. The cluster then lacks "
-                         "what only that side has stored."));
+                         "away, and add its members to the other; remove them there first if they "
+                         "are still listed. The cluster then lacks what only the stopped side has "
+                         "stored."));
     else
         add_problem(best->status, SPAN("other_cluster"), &message,
                     SPAN("Correct --endpoints. If that server should be a member, stop it and "

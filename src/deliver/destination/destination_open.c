@@ -240,6 +240,8 @@ static int check_record(const struct destination *d, int home, struct err *e)
     int rc = state_file_read(destination_state(d), RECORD, &owner, &why);
     bool has_record = rc == 0;
 
+    if (rc == ERR_MALFORMED)
+        err_add(&why, "; remove it, unless this state belongs to another destination");
     if (rc != 0 && rc != -ENOENT)
         rc = err_set(e, rc, "%s", why.text);
     else if (!is_our_state(d, home, &owner))

@@ -36,7 +36,7 @@ int state_file_remove(struct state_dir dir, const char *name, struct err *e)
 
 static int refuse_damaged(struct state_dir dir, const char *name, struct err *e)
 {
-    return err_set(e, ERR_MALFORMED, "%s/%s is damaged; remove it", dir.path, name);
+    return err_set(e, ERR_MALFORMED, "%s/%s is damaged", dir.path, name);
 }
 
 static bool decode(struct span text, struct buf *out)

@@ -14,8 +14,8 @@ static int read_list(struct state_dir work, struct buf *list, struct err *e)
     if (rc == ERR_MALFORMED && list->ptr[list->len - 1] == '\0')
         rc = state_file_write(work, LIST, buf_as_span(list), &why);
     if (rc == ERR_MALFORMED)
-        err_add(&why, ", and move the delivered files out of the destination, because pull can no "
-                      "longer tell them from those of others");
+        err_add(&why, "; remove it, and move the delivered files out of the destination, because "
+                      "pull can no longer tell them from those of others");
     (void)buf_cstr(list);
     return rc == 0 || rc == -ENOENT ? 0 : err_set(e, rc, "%s", why.text);
 }

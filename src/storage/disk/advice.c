@@ -13,8 +13,8 @@ static const struct {
 } advices[] = {
     {EROFS, "mount the file system for writing; if the kernel made it read-only, its log says why; "
             "a unit of systemd needs ReadWritePaths= for it"},
-    {ENOSPC, "free some space on this file system"},
-    {EDQUOT, "raise the quota, or make room"},
+    {ENOSPC, "free some space on this file system, but delete none of the server's files"},
+    {EDQUOT, "raise the quota"},
     {EIO, "look into the kernel's log, and put the data directory on a sound disk"},
     {EACCES, "the user that copse runs as needs a directory of its own, with permission to write"},
     {EPERM, "the user that copse runs as needs a directory of its own, with permission to write"},
@@ -23,8 +23,7 @@ static const struct {
     {-ERR_LOG_GONE, "do not stop this member before you have saved the data with copse backup; "
                     "copse status has the next steps"},
     {EISDIR, "an unrelated file is in the way: move it away unless another program needs it"},
-    {ENOTDIR, "an unrelated file is in the way: move it away unless another program needs it, or "
-              "give another --data-dir"},
+    {ENOTDIR, "check --data-dir and --wal-dir"},
 };
 
 const char *disk_advice(int code)

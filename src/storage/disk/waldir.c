@@ -102,7 +102,8 @@ static int first_link(const char *member, const char *wal, const char *target, s
     if (rv == 0 && c.segments && !is_there(member, "snap"))
         rv = err_set(e, ERR_USAGE,
                      "--wal-dir %s has the write-ahead log of a member, and %s is new: give the "
-                     "--data-dir that belongs to it, or an empty --wal-dir",
+                     "--data-dir that belongs to it, or, to start without any data, an empty "
+                     "--wal-dir",
                      target, member);
     return rv == 0 ? make_link(member, wal, target, e) : rv;
 }

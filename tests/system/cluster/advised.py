@@ -54,6 +54,12 @@ def test_the_log_is_moved_and_no_command_is_cut_off():
             assert m.stop() == 0
 
 
+def test_a_wrong_data_directory_does_not_lead_to_an_empty_store_unawares():
+    with tempfile.TemporaryDirectory() as log, Member("--wal-dir", log) as m:
+        assert m.stop() == 0
+        assert "to start without any data, an empty --wal-dir" in refusal(m, "--data-dir", m.data + "-mistyped")
+
+
 def test_the_data_of_etcd_is_taken_over():
     needs("etcd")
     with Etcd() as etcd, Shell() as shell:
@@ -102,7 +108,11 @@ def test_no_message_has_the_password_of_a_url():
         for word in (url, "-ukim:sesame", "--address=" + url, "--join=kim:sesame@127.0.0.1", "--initial-cluster=a=" + url,
                      "--discovery-proxy=" + url, "--listen-peer-urls=" + url + "/path"):
             code, text = copse(name, "--print-config", word)
-            assert code == 2 and "kim" in text and "sesame" not in text, text
+            assert code == 2 and re.search("kim|hidden|may hold a password", text) and "sesame" not in text, text
+    for flag in "--address=", "--join=", "--initial-cluster=default=", "--initial-advertise-peer-urls=":
+        for mark in ',# "':
+            code, text = copse("serve", "--print-config", flag + url.replace("@", mark + "sesame@") + "/path")
+            assert code == 2 and "may hold a password" in text and "sesame" not in text, text
     for kind in Member, Proxy:
         with Cluster(1, member=kind) as c:
             m = c.all[0].launch("other=" + url, "--initial-cluster-state", "existing")

@@ -83,6 +83,7 @@ def test_more_than_one_transaction(m):
     assert [c["node"]["modifiedIndex"] for c in changes] == list(range(m.index(), m.index() - 2500, -1))
     assert "older changes" in m.ctl("history", "/many").stderr
     m.ctl("rm", "-r", "/many")
+    assert "undoes all later changes" in m.ask("POST", "/v2/history/many", "change=%d" % m.index()).json["cause"]
     assert "--in-steps" in m.ctl("rollback", "/many", status=4).stderr and m.node("/many") is None
     m.ctl("history", "--keep", "1h", "--max-bytes", "1M", "/many")  # holds the deletion, but not the first step too
     advice = m.ctl("rollback", "--in-steps", "/many", status=4).stderr

@@ -208,6 +208,17 @@ def test_advice_for_a_damaged_list_of_names_works():
         assert delivered(m) == {"a": b"1"}
 
 
+def test_removal_is_advised_only_for_a_file_that_stays_damaged():
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.pull(*ELSEWHERE)
+        for name in "destination", "machine":
+            (m.home / "state" / STATE / name).write_text("damaged")
+        m.fails(1, "/destination is damaged; remove it, unless", *ELSEWHERE)
+        (m.home / "state" / STATE / "destination").unlink()
+        assert "/machine is damaged; starting without it" in m.pull(*ELSEWHERE).stderr
+
+
 def test_state_that_cannot_be_opened_names_its_owner():
     needs("setpriv")
     if os.geteuid() != 0:

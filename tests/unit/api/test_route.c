@@ -125,12 +125,12 @@ TEST(not_ready)
         {"/livez", 200, "ok\n"},
         {"/readyz", 503,
          "[+]serving ok\n[-]leader failed: no leader is known: are most of the other members "
-         "reachable?\n[-]log_space failed: no room for the log: make room on the disk of the data "
-         "directory\nreadyz check failed\n"},
+         "reachable?\n[-]log_space failed: no room for the log: make room on the disk, but delete "
+         "nothing in the data directory\nreadyz check failed\n"},
         {"/readyz?exclude=leader&exclude=log_space&exclude=none", 200, "ok\n"},
         {"/readyz?verbose=1&exclude=leader", 503,
-         "[+]serving ok\n[-]log_space failed: no room for the log: make room on the disk of the "
-         "data directory\nreadyz check failed\n"},
+         "[+]serving ok\n[-]log_space failed: no room for the log: make room on the disk, but "
+         "delete nothing in the data directory\nreadyz check failed\n"},
     };
     struct engine e;
     fake_engine_init(&e);

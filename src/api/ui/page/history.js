@@ -55,7 +55,7 @@ async function rollBack(key, query, question, verb) {
 		el('div.plan', ...shown.map(drawEffect)),
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', plan.skipped > 0 && `Left alone because of a TTL or a lease: ${plan.skipped}`),
-		el('p.ttl', plan.remaining > 0 && `This is too much for one transaction. Use copse rollback --in-steps --to ${plan.to ?? 'INDEX'}.`), message);
+		el('p.ttl', plan.remaining > 0 && `This is too much for one transaction. Use copse rollback --in-steps --to ${plan.to ?? 'INDEX'}, which undoes all changes after that index.`), message);
 }
 
 function explain({message, conflicts}) {

@@ -31,7 +31,8 @@ const struct ailment_row condition_table[] = {
     {AILMENT_DISK_HANGS, EFFECT_FAILS_LOG_CHECK | EFFECT_UNHEALTHY | EFFECT_SHOWS_FAILING,
      "disk_hangs", "the disk hangs: check it with dmesg and iostat"},
     {AILMENT_DISK_FULL, EFFECT_FAILS_LOG_CHECK | EFFECT_SHOWS_FAILING | EFFECT_ONLY_FORWARDS,
-     "disk_full", "no room for the log: make room on the disk of the data directory"},
+     "disk_full",
+     "no room for the log: make room on the disk, but delete nothing in the data directory"},
     {AILMENT_SLOW_DISK, 0, "slow_disk", "the disk is slow: check it with iostat"},
     {0},
 };

@@ -125,7 +125,7 @@ TEST(log_elsewhere)
     settled("x");
     make("rm -r d && touch f");
     refused("f", -ENOTDIR, "there is a file of that name");
-    refused("f", -ENOTDIR, "; an unrelated file is in the way: move it away");
+    refused("f", -ENOTDIR, "; check --data-dir and --wal-dir");
 }
 
 /* The link would lead to the directory that it is in, and its lock be that of the member. */
