@@ -120,8 +120,8 @@ static void describe(const struct client *c, const struct endpoint *to, const ch
     if (!c->debug)
         return;
 
-    bool hides_url =
-        strchr(to->root, '?') != NULL || endpoints_may_hold_password(span_of(to->path));
+    bool hides_url = endpoints_may_hold_password(span_of(to->root)) ||
+                     endpoints_may_hold_password(span_of(to->path));
 
     buf_printf(&line, "cURL Command: curl -X %s %s", r->method, hides_url ? to->text : url);
     if (r->has_password && voice_get() == VOICE_PLAIN) { /* quirk: etcdctl prints it (debug) */

@@ -116,7 +116,7 @@ def test_no_password_is_printed(shell):
     host = "127.0.0.1:%d" % refusing_port()
     lists = ("http://kim:sesame@" + host, "http://kim:sesame,sesame@" + host, "kim:sesame@" + host, "http://%s?password=sesame" % host,
              "http://%s/sesame@%s" % (host, host), "http://%s/?token=sesame" % host, 'kim:sesame "sesame@' + host,
-             "kim:sesame?sesame@" + host)
+             "kim:sesame?sesame@" + host, "http://sesame@" + host)
     with Member() as m:
         lines = ["--debug --endpoints '%s' %s" % (urls, command) for urls in lists for command in ("get /k", "status")]
         lines += ["-ukim:sesame get /k", "get -ukim:sesame /k", "get /k --password=sesame",
