@@ -232,15 +232,20 @@ static int check_first_election(const struct joining *j, struct host *h)
 }
 
 /* Hosts that were typed beside all present members are those that will join next. A later restore
- * compares the setting join with the members of its backup, so they belong in it. */
+ * compares the setting join with the members of its backup, so they belong in it. But a host of
+ * another cluster in that setting could keep this server from restarting. */
 static void list_future_members(const struct joining *j, const struct host *h, struct peers *out)
 {
     peers_add_members(out, j->cluster);
     for (unsigned i = 0; i < out->n; i++)
         if (!peers_is_own(h, out->urls[i]) && !peers_have(&j->hosts, out->urls[i]))
             return;
-    for (unsigned i = 0; i < j->hosts.n; i++)
-        peers_add(out, j->hosts.urls[i]);
+    for (unsigned i = 0; i < j->hosts.n; i++) {
+        const struct join_answer *a = &j->hosts.answers[i];
+
+        if (a->rv != 0 || a->remote.cluster_id == j->cluster->cluster_id)
+            peers_add(out, j->hosts.urls[i]);
+    }
 }
 
 /* Whether the setting join names a host that has answered for the cluster. */

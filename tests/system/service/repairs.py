@@ -152,6 +152,21 @@ def test_join_records_the_hosts_that_follow(site):
     m2.must("copse service restore %s" % backup)
 
 
+def test_join_records_no_host_of_another_cluster(site):
+    """m3 returns with the old cluster, which lists m2. A server with such a host in its setting join refuses to start."""
+    m1, m2, m3 = hosts = site.cluster()
+    backup = m1.back_up()
+    for host in hosts:
+        host.disable()
+    m1.must("copse service restore %s --initial-cluster %s" % (backup, listed([m1])))
+    m3.start()
+    wait_for(lambda: m3.sh("bash -c '</dev/tcp/%s/2380'" % m3.address).returncode == 0, "m3 does not start", pause_s=0.2)
+    m1.until("member add m2 " + m2.peer_url)
+    m2.must("copse service join " + addresses(hosts))
+    m2.must("systemctl restart copse")
+    has_everywhere([m1, m2], "first")
+
+
 def test_join_needs_a_restored_majority(site):
     m1, m2, m3 = hosts = site.cluster()
     backup = m1.back_up()
