@@ -86,6 +86,21 @@ def test_after_a_restore(site):
     assert moved.http("/v2/keys/")[0]["X-Etcd-Cluster-Id"] != old_headers["X-Etcd-Cluster-Id"]
 
 
+def test_a_second_restore_counts_from_the_index_of_the_backup(site):
+    """So the index can drop, and the page says to restart the clients that watch."""
+    host = site.server()
+    backup = host.back_up()
+    host.disable()
+    host.must("copse service restore %s" % backup)
+    for _ in range(10):
+        host.until("set /k later")
+    index = counters(host)[2]
+    host.disable()
+    host.must("copse service restore %s" % backup)
+    assert 100_000_000 < counters(host)[2] < index
+    assert host.until("get /k") == "first\n"
+
+
 def test_accounts_after_a_restore(site):
     host = site.server()
     without_accounts = host.back_up()

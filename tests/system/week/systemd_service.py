@@ -265,7 +265,7 @@ def another_program_or_a_hook_never_runs():
 
 if __name__ == "__main__":
     run_steps([hosts_are_installed, the_only_copy_is_kept, data_of_root_is_refused_before_any_change, drop_ins_are_read_as_systemd_does,
-           units_that_were_enabled_by_their_paths_stay, joins_and_restores_follow_each_other,
-           five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
+               units_that_were_enabled_by_their_paths_stay, joins_and_restores_follow_each_other,
+               five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
                planted_links_get_nothing_of_root, a_failed_start_is_reported, damaged_data_in_a_restart_loop_is_replaced,
                another_program_or_a_hook_never_runs], FIVE)
