@@ -28,7 +28,7 @@ KEYS = 60
 FLAGS = ["--snapshot-count", "20"]
 WAL, SNAP = "data/member/wal", "data/member/snap"
 HEAD = 96
-STEPS = re.compile(r"restore|give another|stop that one|use the program|put it back|move it away|a version of copse|look into")
+STEPS = re.compile(r"restore|give another|stop that one|use the program|put it back|move it away|a version of copse|look into|check --data-dir")
 
 
 # ---- what is done to a copy; each is given its top directory
