@@ -146,10 +146,7 @@ class Generator:
         path = "/v2/keys" + self.key()
         if r.random() < 0.03:
             path = r.choice(("/", "/v2", "/v2/keysx", "/v2/keys//a", "/v2/keys/a/../b", "/v2/keys/./a/", "/version", "/v2/keys/%2fa"))
-        method = r.choice(("GET",) * 8 + ("HEAD", "PATCH"))
-        if method == "PATCH" and any(unclean in path.lower() for unclean in ("//", "/./", "/%2f")):
-            method = "GET"  # copse redirects it with 307 on purpose
-        return {"method": method, "path": path + ("?" + urlencode(out) if out else "")}
+        return {"method": r.choice(("GET",) * 8 + ("HEAD", "PATCH")), "path": path + ("?" + urlencode(out) if out else "")}
 
     def watch(self):
         """Past indexes only where both sides match alike: no hidden names, no directory that was deleted."""
@@ -224,6 +221,8 @@ def body_shape(data, base, sort):
 def answer_shape(answer, base, rq):
     status, headers, data = answer
     headers = dict(headers)
+    if status == 307 and rq["method"] in ("PUT", "POST", "PATCH") and "/../" not in rq["path"]:
+        status, headers["Content-Type"], data = 301, None, b""  # it differs on purpose, but must lead where etcd's 301 does
     index = headers.get("X-Etcd-Index")
     headers["X-Etcd-Index"] = int(index) - base if index not in (None, "0") else index and 0
     if headers.get("Location"):
