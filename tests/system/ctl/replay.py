@@ -35,6 +35,7 @@ A step that `needs` auth (of the server) or backup (of the client) is left out w
 <ep> <hp> the server's URL and host:port, <dead> a URL nobody answers on, <tmp> the scratch directory, <+N> the server's
 index at the start of the case plus N, <NAME> a scripted server's URL; expected only: <seq +N> that index as the name
 of a key in order, <time> <logtime> <ttl100> <id> <name> <urls> <port> <version> anything of the kind.
+<sync> is the --no-sync that --members adds, which an advised command repeats.
 A help text must have all recorded lines. It may have more, in any order.
 
 deviations.json names the steps where the client differs on purpose, why, and what it shows instead. `step` is the number of
@@ -76,6 +77,7 @@ KINDS = {
     "id": r"[0-9a-f]{1,16}",
     "name": r"\S+",
     "urls": r"\S+",
+    "sync": "(?: --no-sync)?",
     "port": r"\d+",
     "version": r"\d+(?:\.\d+)+",
 }
