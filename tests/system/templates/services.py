@@ -123,6 +123,9 @@ def test_nginx_gets_a_file_for_each_site():
         with Background(["sh", "-c", "exec " + nginx], cwd=r.home):
             answers("b.example", b"second")
             with r.watch("--check", nginx + " -t", "--reload", "echo >>reloads; " + nginx + " -s reload", "--template", "@/t", "@/v") as pull:
+                # The first round reloads too, because the pull before it did not.
+                wait_for(lambda: content(r.home / "reloads") == b"\n", "the first round does not reload")
+                (r.home / "reloads").unlink()
                 r.store({"v/sites/b.example": None, "v/sites/c.example": "third"})
                 answers("c.example", b"third")
                 answers("b.example", b"first")  # the default site
