@@ -20,6 +20,9 @@
 /* Of the limit: so much may be claimed between two measurements. */
 #define UNMEASURED_PARTS 64
 
+#define OVERRUN_MS            2000
+#define OVERRUN_RESERVE_BYTES (16 * MIB)
+
 void memory_budget_init(struct memory_budget *budget, uint64_t limit_bytes)
 {
     *budget = (struct memory_budget){.limit_bytes = limit_bytes,
@@ -170,6 +173,29 @@ bool memory_admit_write(struct memory_budget *budget, uint64_t bytes)
     atomic_store(&budget->unreported_bytes, bytes + unreported_bytes / 2);
     atomic_store(&budget->unreported_until_ms, now_ms + MEMORY_REPORTED_S * UINT64_C(1000));
     return true;
+}
+
+bool memory_stays_within_limit(struct memory_budget *budget, uint64_t bytes)
+{
+    if (memory_ceiling(budget) == UINT64_MAX)
+        return true;
+    uint64_t most_bytes = num_excess(budget->limit_bytes, bytes);
+    return memory_resident() <= most_bytes || (trim(budget) && memory_resident() <= most_bytes);
+}
+
+bool memory_admit_event(struct memory_budget *budget, uint64_t bytes)
+{
+    if (!memory_stays_within_limit(budget, bytes)) {
+        atomic_store(&budget->overrun_until_ms, clock_mono_ms() + OVERRUN_MS);
+        return false;
+    }
+    return !memory_is_overrun(budget) ||
+           memory_stays_within_limit(budget, bytes + OVERRUN_RESERVE_BYTES);
+}
+
+bool memory_is_overrun(const struct memory_budget *budget)
+{
+    return budget != NULL && clock_mono_ms() < atomic_load(&budget->overrun_until_ms);
 }
 
 bool memory_is_short(const struct memory_budget *budget)

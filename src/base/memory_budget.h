@@ -49,8 +49,8 @@ struct memory_budget {
     /* The engine writes these, from the reports of the members: */
     _Atomic uint64_t least_limit_bytes, least_spare_bytes; /* of the smallest member */
     _Atomic uint64_t peers_free_bytes; /* below the ceiling of the fullest peer */
-    /* For memory_has_room and memory_admit_write. The times are monotonic. */
-    _Atomic uint64_t next_trim_ms, short_until_ms;
+    /* For the checks of the real size. The times are monotonic. */
+    _Atomic uint64_t next_trim_ms, short_until_ms, overrun_until_ms;
     _Atomic uint64_t unreported_bytes, unreported_until_ms;
     _Atomic uint64_t unmeasured_bytes; /* for memory_budget_note_use */
     struct client_memory clients;
@@ -97,6 +97,13 @@ bool memory_has_room(struct memory_budget *budget, uint64_t bytes);
 /* The same for a write. If it exceeds that margin, it needs room on the other members too, and
  * counts against them until their reports can show it. */
 bool memory_admit_write(struct memory_budget *budget, uint64_t bytes);
+/* For writes that are in the log already, which may use the whole limit. Returns false if BYTES
+ * more would take the process above it. */
+bool memory_stays_within_limit(struct memory_budget *budget, uint64_t bytes);
+/* The same for the event of such a write. If one does not fit, more writes are usually on their
+ * way. So the member counts as overrun for a moment, in which events must leave room for them. */
+bool memory_admit_event(struct memory_budget *budget, uint64_t bytes);
+bool memory_is_overrun(const struct memory_budget *budget);
 /* True for a moment after memory_has_room has found little room, or none. */
 bool memory_is_short(const struct memory_budget *budget);
 

@@ -12,7 +12,8 @@ from lib.harness import run
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 # The page has every constant of the first files, and some of the others.
 WHOLE = ["base/memory_budget.[ch]", "base/client_memory.[ch]", "cluster/engine/memory/*.c", "server/clients/memory_wait.c"]
-PARTLY = ["base/proto/limits.h", "cluster/engine/disk/snapshot.h", "server/clients/http_server.c"]
+PARTLY = ["base/proto/limits.h", "cluster/engine/disk/snapshot.h", "cluster/engine/memory/memory_use.h",
+          "cluster/state/state_machine.c", "server/clients/http_server.c"]
 UNITS = {"": 1, "%": 1, "KiB": 1 << 10, "MiB": 1 << 20, "ms": 1, "s": 1000}
 
 

@@ -44,8 +44,9 @@ static void on_apply(void *ctx, uint64_t index, const struct log_entry *entry)
         return;
     if (is_checked(m))
         truth_before(m, index, entry);
-    /* The checks need every event, and a small budget would leave out those of leases. */
+    /* The checks need every event, and a small budget would leave out large ones. */
     m->engine->state.lease_events_bytes_max = SIZE_MAX;
+    m->engine->state.memory = NULL;
     m->ops->apply(ctx, index, entry);
     if (is_checked(m))
         truth_applied(m, index, entry);

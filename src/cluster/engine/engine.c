@@ -68,7 +68,8 @@ static void take_frame(struct engine *e, struct frame *f)
             break;
         case FRAME_MESSAGE:
             if (admit_message(e, f->message))
-                peer_messages_receive(&e->peer_messages, f, e->memory_use.pauses_log);
+                peer_messages_receive(&e->peer_messages, f,
+                                      memory_use_pauses_log(&e->memory_use, f));
             break;
         case FRAME_FORWARD:
             writes_receive(&e->writes, f);
@@ -504,6 +505,7 @@ static struct engine *engine_new(const struct engine_conf *conf, struct err *err
     e->log = (struct disk_log){.env = env, .dir = conf->dir->wal, .on_durable = on_durable};
     state_machine_init(&e->state, env->cluster_id, &e->time, conf->history_events,
                        conf->history_bytes);
+    e->state.memory = conf->memory;
     e->snapshots = (struct snapshotter){
         .env = env, .conf = &e->conf, .log = &e->log, .state = &e->state, .jobs = &e->jobs};
     e->install = (struct install){

@@ -3,6 +3,7 @@
 #include "base/json/jsonw.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "base/num.h"
 #include "cluster/state/proposal.h"
 #include "cluster/state/trials.h"
@@ -15,6 +16,9 @@
 
 /* Unpublished events keep their values twice, and the replaced nodes too. */
 #define UNPUBLISHED_BYTES_MAX ((size_t)1 << 20)
+/* So much JSON is rendered between two looks at the size of the process. */
+#define UNMEASURED_EVENT_BYTES (2 * MIB)
+#define JSON_BYTES_PER_BYTE    6 /* at most, for a control character */
 
 /* Did a node stand at PATH, below the directory that EVENT removed? The hub asks. */
 static bool existed(void *ctx, const struct event *event, struct span path)
@@ -61,7 +65,7 @@ void state_machine_publish(struct state_machine *s)
     hub_publish(s->hub, s->events, s->events_n);
     while (s->events_n > 0)
         event_unref(s->events[--s->events_n]);
-    s->events_bytes = 0;
+    s->events_bytes = s->measured_bytes = 0;
     store_publish(s->store);
     hub_show(s->hub);
     s->changed = false;
@@ -88,11 +92,50 @@ static inline void keep_event(struct state_machine *s, const struct store_result
     s->changed = true;
 }
 
+/* An event without JSON. It clears the event history, and its watchers read the state again. */
+static struct event *bare_event(const struct store_result *r)
+{
+    struct event *event = event_new(r->action, r->index, r->path, SPAN(""));
+    event->dir = r->node.dir;
+    event->refresh = r->refresh;
+    return event;
+}
+
+/* A large write is admitted only if the running members have room for its events. But a member
+ * that was frozen or slow gets many of them at once, and must apply them all. Measuring the process
+ * is slow, so ordinary events are not checked. */
+static bool has_room_for_event(struct state_machine *s, const struct store_result *r)
+{
+    struct span value = r->node.value, old = r->has_prev ? r->prev.value : SPAN("");
+    size_t room_bytes = num_excess(s->measured_bytes + UNMEASURED_EVENT_BYTES, s->events_bytes);
+    if (JSON_BYTES_PER_BYTE * (value.len + old.len) < room_bytes)
+        return true;
+    size_t bytes = jsonw_str_bytes(value) + jsonw_str_bytes(old);
+    if (bytes < room_bytes)
+        return true;
+    if (!memory_admit_event(s->memory, bytes + UNMEASURED_EVENT_BYTES))
+        return false;
+    s->measured_bytes = s->events_bytes + bytes;
+    return true;
+}
+
+/* If a client waits here, the event is its response, and its request has claimed the memory. */
+static struct event *make_event(struct state_machine *s, const struct store_result *r,
+                                int64_t stamp_ns, bool is_response)
+{
+    if (is_response || has_room_for_event(s, r))
+        return render_event(r, time_at(s, stamp_ns));
+    log_seldom(LOG_WARN, "memory.event_dropped", LOG_U("index", r->index),
+               LOG_S("effect", "the write is applied, but watchers must read the keys again"),
+               LOG_S("do", "if this continues, raise --max-memory of this member"));
+    return bare_event(r);
+}
+
 /* Renders and keeps what was done. P, if someone waits, gets the event as its answer. */
 static void add_event(struct state_machine *s, const struct store_result *r, int64_t stamp_ns,
                       struct proposal *p)
 {
-    struct event *event = render_event(r, time_at(s, stamp_ns));
+    struct event *event = make_event(s, r, stamp_ns, p != NULL);
     if (p != NULL)
         p->event = event_ref(event);
     keep_event(s, r, stamp_ns, event);
@@ -188,13 +231,10 @@ static uint32_t end_lease(struct state_machine *s, struct lease *l, enum v2_acti
     while (store_end_lease(s->store, l, action, &r)) {
         metric_count(&s->counters[counter], 1);
         bool fits = s->events_bytes + jsonw_str_bytes(r.prev.value) <= s->lease_events_bytes_max;
-        if (fits || (c->kind == COMMAND_LEASE && span_eq(r.path, c->lease.key))) {
-            add_event(s, &r, c->stamp_ns, NULL);
-        } else {
-            struct event *bare = event_new(r.action, r.index, r.path, SPAN(""));
-            bare->dir = r.node.dir;
-            keep_event(s, &r, c->stamp_ns, bare);
-        }
+        bool is_response = c->kind == COMMAND_LEASE && span_eq(r.path, c->lease.key);
+        keep_event(s, &r, c->stamp_ns,
+                   fits || is_response ? make_event(s, &r, c->stamp_ns, is_response)
+                                       : bare_event(&r));
         n++;
     }
     return n > 0 ? n : 1;
@@ -293,8 +333,8 @@ static void apply_txn_op(struct state_machine *s, const struct txn_op *op, int64
     store_apply_txn_op(s->store, op, stamp_ns, &r);
     if (r.action != V2_GET) {
         count_op(s, r.action, true);
-        add_event(s, &r, stamp_ns, NULL);
-        result = event_ref(s->events[s->events_n - 1]);
+        result = make_event(s, &r, stamp_ns, p != NULL);
+        keep_event(s, &r, stamp_ns, event_ref(result));
     } else if (p != NULL) {
         result = render_event(&r, time_at(s, stamp_ns));
     }

@@ -27,6 +27,7 @@
 #define EVENTS_MAX  4096 /* events announced and published at once; one entry may add more */
 
 struct load_result;
+struct memory_budget;
 struct proposal;
 
 /* Operations on the key space since the start, by what they were; local to this member, as
@@ -73,9 +74,11 @@ struct state_machine {
         replayed_index; /* entries up to this one are from before the start: not logged again */
     _Atomic uint64_t counters[COUNT_N]; /* any thread reads, relaxed */
     size_t lease_events_bytes_max;      /* that the end of leases may render at once */
+    struct memory_budget *memory;       /* NULL if there is no limit */
     /* Applied and not published yet: */
     bool changed;
     size_t events_n, events_cap, events_bytes;
+    size_t measured_bytes; /* the part of events_bytes for which the process was seen to have room */
     struct event **events; /* one reference each */
 };
 

@@ -92,22 +92,44 @@ def test_a_nearly_full_member_replaces_a_large_value():
         insist(put, m, "\2" * 4600000)
 
 
-def test_the_watches_are_at_a_smaller_follower():
+@contextlib.contextmanager
+def smaller_follower(excess_mib=0):
+    """Returns a member without a limit, and a follower with a limit of 64 MiB."""
     with Cluster(3, "--election-timeout", "3000") as cluster:
         *large, small = cluster.all
         small.flags += ["--max-memory", "64M", "--workers", "2"]
         cluster.start(*large)
         cluster.start(small)
+        yield large[0], small
+        assert small.resident_kib("VmHWM") <= (64 + excess_mib) * 1024, small.resident_kib("VmHWM")
 
+
+def test_the_watches_are_at_a_smaller_follower():
+    with smaller_follower() as (large, small):
         def reported_bytes():
-            return next(m for m in large[0].read("/v2/status")["members"] if m["name"] == small.name).get("memoryBytes") or 0
+            return next(m for m in large.read("/v2/status")["members"] if m["name"] == small.name).get("memoryBytes") or 0
         with most_watches(small):
             wait_for(lambda: reported_bytes() > small.resident_kib("VmRSS") * 1000, "the follower does not report its memory")
-            wait_for(lambda: txn(large[0], sets(1, value="<" * 5000000, action="update")).status == 507, "the smallest member does not count")
-            write_ever_less(large[0], put, BINARY, 2400000)
-            large[0].insist("/last", "x")
+            wait_for(lambda: txn(large, sets(1, value="<" * 5000000, action="update")).status == 507, "the smallest member does not count")
+            write_ever_less(large, put, BINARY, 2400000)
+            large.insist("/last", "x")
             small.has("/last", "x")
-        assert small.resident_kib("VmHWM") <= 64 * 1024, small.resident_kib("VmHWM")
+
+
+def test_a_smaller_follower_catches_up():
+    """While it is frozen, the others accept writes for whose events it has no room. doc/limits.md allows it a few MB more."""
+    def put_in_txn(m, value):
+        return txn(m, [{"action": "set", "key": "/c/k", "value": value}])
+    for write, value in (put, BINARY * 2400000), (put_in_txn, "<" * 2400000):
+        with smaller_follower(excess_mib=8) as (large, small), watches(small, [CHANGES] * 10):
+            small.signal(signal.SIGSTOP)
+            for _ in range(10):
+                insist(write, large, value)
+            large.insist("/last", "x")
+            small.signal(signal.SIGCONT)
+            small.has("/last", "x")
+            same(small.index(), large.index())
+            assert small.ask("GET", "/v2/keys/c/k?raw").text == value
 
 
 def test_long_keys():

@@ -12,8 +12,6 @@
 #define COMPACTION_MS   500 /* then it counts as lost */
 #define COMPACTION_PARTS                                                                           \
     64 /* of the data limit are dropped beyond the need, so that it is seldom */
-/* A value on its way is a body, a command, a log record, a node, an event and a response. */
-#define COPIES_OF_A_WRITE 8
 
 static bool trickles(struct admission *a, uint64_t bytes)
 {

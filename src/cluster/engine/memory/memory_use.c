@@ -7,6 +7,7 @@
 
 #define LOOK_MS            50
 #define READER_PATIENCE_MS 2000
+#define LARGE_APPEND_BYTES (512 * 1024)
 #define WARN_AGAIN_PERCENT 70 /* the data must fall below this for another warning */
 
 void memory_use_divide(struct memory_use *use)
@@ -84,6 +85,25 @@ void memory_use_look(struct memory_use *use)
     if (budget != NULL)
         atomic_store(&budget->wants_pins_back,
                      use->blocked_ms != 0 && now_ms >= use->blocked_ms + READER_PATIENCE_MS);
+}
+
+/* A member that catches up gets large entries faster than its disk releases their copies. It pauses
+ * only while it writes, so each pause ends. Other members never pause for this reason, because the
+ * cluster may be waiting for them. */
+bool memory_use_pauses_log(const struct memory_use *use, const struct frame *f)
+{
+    const struct peer_message *m = f->message;
+    struct memory_budget *budget = use->env->memory;
+    if (m->type != PEER_APPEND)
+        return false;
+    size_t bytes = frame_bytes(f);
+    if (use->pauses_log || bytes <= LARGE_APPEND_BYTES)
+        return use->pauses_log;
+    bool is_catching_up = m->append.commit > m->append.prev_index || memory_is_overrun(budget);
+    bool is_writing =
+        use->snapshots->job != NULL || wal_durable(use->env->wal) < use->snapshots->log->last_lsn;
+    return is_catching_up && is_writing &&
+           !memory_stays_within_limit(budget, COPIES_OF_A_WRITE * bytes);
 }
 
 void memory_use_want_look(struct memory_use *use)

@@ -7,6 +7,8 @@
 #include "cluster/engine/members/member_reports.h"
 
 #define MEMORY_LOOK_BYTES 65536 /* of log between two looks, at most */
+/* A value on its way is a body, a command, a log record, a node, an event and a response. */
+#define COPIES_OF_A_WRITE 8
 
 struct memory_use {
     const struct engine_env *env;
@@ -26,6 +28,8 @@ struct memory_use {
 void memory_use_divide(struct memory_use *use);
 /* Does all of it, at the end of a turn in which a look is due. */
 void memory_use_look(struct memory_use *use);
+/* Whether a follower must leave out the entries of the message in F, which the leader repeats. */
+bool memory_use_pauses_log(const struct memory_use *use, const struct frame *f);
 /* Makes a look due, because a snapshot has ended or has replaced the data. */
 void memory_use_want_look(struct memory_use *use);
 /* When a turn is due for it, monotonic ms; UINT64_MAX: not by time. */
