@@ -48,13 +48,21 @@ void host_add_command(struct buf *out, struct span endpoints, const char *words,
     buf_fini(&start.cluster);
 }
 
-/* On another host, a loopback URL would reach another server. */
+/* On another host, a local URL would reach another server. */
 int host_advise_rescue(struct host *h)
 {
     const char *urls = h->options.advertise_client_urls;
+    bool has_local_url = false;
 
+    for (unsigned i = 0; i < h->options.advertise_client.n; i++) {
+        struct span text = h->options.advertise_client.text[i];
+        char *url = mem_printf("%.*s", (int)text.len, text.ptr);
+
+        has_local_url = has_local_url || peer_url_is_local(url);
+        mem_free(url);
+    }
     host_advise(h, "First save them with copse backup, %s:",
-                peer_url_is_loopback(urls) ? "on this host" : "on your computer");
+                has_local_url ? "on this host" : "on your computer");
     host_add_command(&h->advice, span_of(urls), "backup", SPAN("rescue.jsonl"));
     return h->err.code;
 }

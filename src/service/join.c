@@ -32,7 +32,7 @@ static void list_endpoints(const struct host *h, const struct remote_members *cl
         for (unsigned i = 0; m != own && i < m->n_client_urls; i++) {
             char *url = mem_printf("%.*s", (int)m->client_urls[i].len, m->client_urls[i].ptr);
 
-            if (!peer_url_is_loopback(url) && !span_contains(span_of(url), SPAN("//0.0.0.0:")))
+            if (!peer_url_is_local(url))
                 buf_printf(out, "%s%s", out->len > 0 ? "," : "", url);
             mem_free(url);
         }

@@ -307,6 +307,13 @@ bool peer_url_is_loopback(const char *url)
             (host[9] == ':' || host[9] == '/' || host[9] == '\0'));
 }
 
+bool peer_url_is_local(const char *url)
+{
+    struct span host = peer_url_split(span_of(url)).host;
+
+    return peer_url_is_loopback(url) || span_eq(host, SPAN("0.0.0.0")) || span_eq(host, SPAN("::"));
+}
+
 void peer_url_fold(char *url, size_t n)
 {
     for (size_t i = 0; i < n && url[i] != ':'; i++)

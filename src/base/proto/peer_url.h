@@ -29,5 +29,7 @@ struct peer_url peer_url_split(struct span url);
 bool peer_url_same(struct span a, struct span b);
 /* Whether the host is localhost or a loopback address, which no other machine can reach. */
 bool peer_url_is_loopback(const char *url);
+/* Whether the URL leads to the machine on which it is used: its host is loopback, 0.0.0.0 or [::]. */
+bool peer_url_is_local(const char *url);
 /* Writes the scheme of a good URL in lower case, as Go does, in place. */
 void peer_url_fold(char *url, size_t n);

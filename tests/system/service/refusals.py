@@ -241,6 +241,16 @@ def test_the_only_copy_is_saved_with_tls_and_a_password(site):
     assert "precious" in (site.lan.top / "secure/rescue.jsonl").read_text()
 
 
+def test_the_only_copy_is_not_saved_from_another_computer_by_a_local_url(site):
+    for urls in "http://0.0.0.0:2379", "http://10.0.0.250:2379,http://localhost:2379":
+        host = site.host()
+        host.set("COPSE_ADVERTISE_CLIENT_URLS=" + urls)
+        host.start()
+        host.until("--no-sync set /k precious")
+        shutil.rmtree(host.data / "member")
+        host.refuses("disable", "copse backup, on this host:")
+
+
 def test_disable_refuses_nothing_else(site):
     _, m2 = site.cluster(2)
     shutil.rmtree(m2.data / "member")
@@ -307,9 +317,11 @@ def test_the_advice_removes_no_other_member(site):
     own_id = re.search(r"^(\w+): name=m2", m1.until("member list"), re.M)[1]
     m2.disable()
     m2.set("COPSE_NAME=m1")
-    m2.refuses("join " + m1.address, " member remove %s\n" % own_id)
+    said = m2.refuses("join " + m1.address, " member remove %s\n" % own_id)
     m2.start()
     m2.until("get --quorum /k")
+    done = site.lan.sh(re.search(r".* member add .*", said)[0])  # pasted after a removal that has failed
+    assert done.returncode != 0 and len(m1.until("member list").splitlines()) == 2, done
     clone = site.host("m2")
     clone.set("COPSE_INITIAL_ADVERTISE_PEER_URLS=" + m2.peer_url)
     assert "remove" not in clone.refuses("join " + m1.address, "another server runs there")
@@ -323,7 +335,7 @@ def test_the_advice_leads_to_no_other_cluster(site):
     shutil.rmtree(m2.data)
     shutil.copytree(other.data, m2.data)
     assert "systemctl enable" not in m2.refuses("join " + m1.address, "still counts this host")
-    other.set("COPSE_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379")
+    other.set("COPSE_ADVERTISE_CLIENT_URLS=http://127.0.0.1:2379,http://0.0.0.0:2379,http://[::]:2379")
     other.start()
     wait_for(lambda: "127.0.0.1" in other.client("member list").stdout, "the URL is not published")
     m2.refuses("join " + other.address, "--endpoints http://HOST:PORT member add")
