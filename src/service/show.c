@@ -59,6 +59,12 @@ static bool is_only_member(struct host *h)
     return is_alone;
 }
 
+static bool has_lost_files(struct host *h)
+{
+    return unit_writes_deleted_segment(&h->unit) ||
+           (host_read_data(h) == 0 && h->data.state != DATA_INTACT);
+}
+
 static int refuse_to_lose_keys(struct host *h)
 {
     HOST_REFUSE(h,
@@ -77,7 +83,7 @@ int service_disable(struct host *h, const struct opts *o CP_UNUSED)
     bool is_suspect = h->unit.activity == UNIT_RUNNING && unit_may_lack_files(&h->unit);
     bool has_settings = is_suspect && host_read_settings(h) == 0;
 
-    if (has_settings && is_only_member(h) && host_read_data(h) == 0 && h->data.state != DATA_INTACT)
+    if (has_settings && is_only_member(h) && has_lost_files(h))
         return refuse_to_lose_keys(h);
 
     int rv = host_begin_changes(h);

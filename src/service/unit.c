@@ -6,6 +6,7 @@
 #include "server/serve/serve.h"
 #include "service/systemctl.h"
 #include "storage/disk/diskio.h"
+#include "storage/disk/segment.h"
 
 #include <errno.h>
 #include <glob.h>
@@ -75,24 +76,42 @@ int unit_look(struct unit *u, struct err *e)
     return look_at(SERVICE, u, e);
 }
 
-static int stop_at_deleted(void *descriptors, const char *name)
+struct file_search {
+    char *descriptors;
+    struct span text;
+};
+
+static int stop_at_match(void *ctx, const char *name)
 {
-    char *path = mem_printf("%s/%s", (const char *)descriptors, name), target[PATH_MAX];
+    const struct file_search *search = ctx;
+    char *path = mem_printf("%s/%s", search->descriptors, name), target[PATH_MAX];
     ssize_t length = readlink(path, target, sizeof(target));
 
     mem_free(path);
-    return length > 0 && span_contains(span_make(target, (size_t)length), SPAN(" (deleted)"));
+    return length > 0 && span_contains(span_make(target, (size_t)length), search->text);
+}
+
+/* Whether /proc shows TEXT in the name of a file that the server has open. */
+static bool holds_file(const struct unit *u, struct span text)
+{
+    struct file_search search = {mem_printf("/proc/%" PRIu64 "/fd", u->pid), text};
+    bool is_found = diskio_system.list(NULL, search.descriptors, stop_at_match, &search) > 0;
+
+    mem_free(search.descriptors);
+    return is_found;
 }
 
 /* An open file shows its deletion at once. The server misses the older ones only after a moment,
  * and then names its log in the status. */
 bool unit_may_lack_files(const struct unit *u)
 {
-    char *descriptors = mem_printf("/proc/%" PRIu64 "/fd", u->pid);
-    bool holds_deleted = diskio_system.list(NULL, descriptors, stop_at_deleted, descriptors) > 0;
+    return holds_file(u, SPAN(" (deleted)")) ||
+           span_starts(span_of(u->status), SPAN(SERVE_STATUS_LOG_FULL));
+}
 
-    mem_free(descriptors);
-    return holds_deleted || span_starts(span_of(u->status), SPAN(SERVE_STATUS_LOG_FULL));
+bool unit_writes_deleted_segment(const struct unit *u)
+{
+    return holds_file(u, SPAN(SEGMENT_SUFFIX " (deleted)"));
 }
 
 static int sync_wants(void *e, const char *name)

@@ -230,6 +230,21 @@ def test_disable_keeps_the_only_copy(site):
         assert host.until("get --quorum /k") == files + "\n"
 
 
+def test_disable_keeps_the_only_copy_of_the_newest_writes(site):
+    """Without its newest segment, the rest of a write-ahead log looks intact."""
+    host, bystander = site.server(), site.server()
+    host.until("set /k old")
+    while len(list(host.data.glob("member/wal/*.wal"))) < 2:
+        host.must("head -c 4000000 /dev/zero | tr '\\0' x | copse --endpoints http://%s:2379 set /large >/dev/null" % host.address)
+    host.until("set /k new")
+    max(host.data.glob("member/wal/*.wal")).unlink()
+    bystander.paste(host.refuses("disable", "has the only copy"))
+    host.must("systemctl stop copse")
+    host.disable()
+    host.must("copse service restore rescue.jsonl")
+    assert host.until("get --quorum /k") == "new\n"
+
+
 def test_the_only_copy_is_saved_with_tls_and_a_password(site):
     host, login = site.host(has_address=False), ". secure/admin/env; "
     host.must("copse init secure m1=%s && cp secure/m1/* /etc/copse/" % host.address)
