@@ -219,7 +219,8 @@ def test_a_running_server_whose_files_are_gone(site):
 
 def test_disable_keeps_the_only_copy(site):
     host, bystander = site.server(), site.server()
-    for files in "member", "member/*", "member/wal", "member/wal/*.wal":
+
+    def delete_and_rescue(files):
         host.until("set /k '%s'" % files)
         host.must("rm -r /var/lib/copse/" + files)
         said = host.refuses("disable", "has the only copy")
@@ -228,21 +229,15 @@ def test_disable_keeps_the_only_copy(site):
         host.disable()
         host.must("copse service restore rescue.jsonl")
         assert host.until("get --quorum /k") == files + "\n"
+    for files in "member", "member/*", "member/wal", "member/wal/*.wal":
+        delete_and_rescue(files)
 
-
-def test_disable_keeps_the_only_copy_of_the_newest_writes(site):
-    """Without its newest segment, the rest of a write-ahead log looks intact."""
-    host, bystander = site.server(), site.server()
-    host.until("set /k old")
-    while len(list(host.data.glob("member/wal/*.wal"))) < 2:
+    # Without its newest segment, the rest of a write-ahead log looks intact.
+    first = max(host.data.glob("member/wal/*.wal"))
+    while max(host.data.glob("member/wal/*.wal")) == first:
         host.must("head -c 4000000 /dev/zero | tr '\\0' x | copse --endpoints http://%s:2379 set /large >/dev/null" % host.address)
-    host.until("set /k new")
-    max(host.data.glob("member/wal/*.wal")).unlink()
-    bystander.paste(host.refuses("disable", "has the only copy"))
-    host.must("systemctl stop copse")
-    host.disable()
-    host.must("copse service restore rescue.jsonl")
-    assert host.until("get --quorum /k") == "new\n"
+    host.until("set /small x")  # it begins another segment if the large value has filled this one
+    delete_and_rescue("member/wal/" + max(host.data.glob("member/wal/*.wal")).name)
 
 
 def test_the_only_copy_is_saved_with_tls_and_a_password(site):
