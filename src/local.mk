@@ -36,6 +36,7 @@ libraries = $(foreach group,$(groups),$(call library,$(group),$(group))) \
 .PHONY: $(libraries)
 %.a:
 	@rm -f $@
+	@$(MKDIR_P) $(@D)
 	$(AM_V_GEN)$(AR) qcs $@ $(filter %.$(OBJEXT),$^)
 %/.dirstamp:
 	@$(MKDIR_P) $(@D) && : >$@
