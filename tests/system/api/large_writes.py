@@ -236,7 +236,7 @@ def test_reading_a_binary_value_beside_watches_and_data():
             assert m.ask("GET", "/v2/keys/c/k", headers=IMPATIENT).status in (200, 503)
             same(m.ask("GET", "/v2/watch?key=/data/0&timeout=0").status, 200)
             same(m.ask("GET", "/v2/watch?tree=/c&value64=true&timeout=0").status, 503)
-            m.put("/b", TEXT * 300000)  # so that the response has begun
+            insist(put, m, TEXT * 300000, "/b")  # so that the response has begun
             state = m.try_ask("GET", "/v2/watch?key=/b&tree=/c&value64=true&timeout=0").text
             assert '"sync"' not in state and "too many requests" in state[-200:], state[-200:]
             listed, = m.read("/v2/keys/c")["node"]["nodes"]
