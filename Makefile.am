@@ -44,9 +44,10 @@ dist_sysusers_DATA = contrib/systemd/sysusers/copse.conf
 tmpfilesdir = $(prefix)/lib/tmpfiles.d
 dist_tmpfiles_DATA = contrib/systemd/tmpfiles/copse.conf
 service_templates = $(call in_tree,contrib/systemd/*.service.in)
-$(nodist_systemdunit_DATA): $(service_templates) Makefile
+nodist_pkglibexec_SCRIPTS = contrib/systemd/copse-backup
+$(nodist_systemdunit_DATA) $(nodist_pkglibexec_SCRIPTS): $(call in_tree,contrib/systemd/*.in) Makefile
 	@$(MKDIR_P) $(@D)
-	$(AM_V_GEN)sed 's|@bindir[@]|$(bindir)|' $(srcdir)/$@.in >$@
+	$(AM_V_GEN)sed 's|@bindir[@]|$(bindir)|; s|@pkglibexecdir[@]|$(pkglibexecdir)|' $(srcdir)/$@.in >$@
 
 # What tests/tests.mk needs to know of this build.
 if HAVE_CHECK
@@ -71,7 +72,7 @@ endif
 EXTRA_DIST = bootstrap .ci/run .clang-format .clang-tidy .commit .eslintrc.json .editorconfig LICENSE \
 	$(call in_tree,tools/* contrib/container/* contrib/debian/* contrib/release/* contrib/systemd/*.in) \
 	$(call in_tree,tests/driver tests/launch tests/run-* tests/*.mk)
-CLEANFILES = $(nodist_systemdunit_DATA)
+CLEANFILES = $(nodist_systemdunit_DATA) $(nodist_pkglibexec_SCRIPTS)
 BUILT_SOURCES =
 
 # What test scripts may rely on. Under a sanitizer a test program does not fork for each test:

@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tempfile
 
+from lib.backup_script import install_backup_script
 from lib.harness import wait_for
 from lib.member import environment
 from lib.own_network import own_network
@@ -96,7 +97,7 @@ def script_of(unit):
     settings = [s for s in re.findall(r"^(\w+)=[-+]*(.*)", unit.replace("\\\n", " "), re.M) if s[0] in shell]
     lines = {False: "", True: ""}
     for name, value in settings:
-        for old, new in ("@bindir@/", ""), ("%i", "$1"), ("$$", "\\$"), ('"', '\\"'):
+        for old, new in ("@bindir@/", ""), ("@pkglibexecdir@/", ""), ("%i", "$1"), ("$$", "\\$"), ('"', '\\"'):
             value = value.replace(old, new)
         lines[name.startswith("Exec")] += shell[name].replace("%s", value) + "\n"
     return "set -a\n" + lines[False] + 'echo $$ >"$2"\n' + lines[True]
@@ -160,6 +161,7 @@ class Lan(contextlib.ExitStack):
         for name, text in scripts.items():
             self.write(name, "#!/bin/sh -e\n" + text).chmod(0o755)
         (self.top / "bin/copse").symlink_to(os.path.abspath(os.environ["COPSE"]))
+        install_backup_script(self.top / "bin")
 
     def use_patient_copse(self):
         """For typed commands, before the machines are added. The server's unit keeps the real program, as `copse service` demands."""

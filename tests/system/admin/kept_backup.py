@@ -4,15 +4,15 @@
 import os
 import pathlib
 import re
-import shlex
 import shutil
 import subprocess
 import sys
+import tempfile
 
+from lib.backup_script import install_backup_script
 from lib.harness import PATIENCE_S, run
 from lib.member import Member, copse, environment
-
-UNIT = pathlib.Path(__file__).parents[3] / "contrib/systemd/copse-backup.service.in"
+from lib.page import write_patient_copse
 
 
 def with_index(m, index):
@@ -31,13 +31,10 @@ def back_up_over(m, old):
 
 
 def run_timer(m, hour, status=0):
-    """Returns the names of the files that the unit warns of. The backups are in m.dir."""
-    command = UNIT.read_text(encoding="ascii").split("\nExecStart=")[1].replace("\\\n", " ").splitlines()[0]
-    shell, option, script = shlex.split(command.replace("$$", "$").replace("%%", "%"))
-    script = 'date() { [ "$1" = +%%H ] && echo %s || echo Thu; }; ' % hour + script.replace("@bindir@/copse", shlex.join(m.ctl_words()))
-    done = subprocess.run([shell, option, script], env=environment(DIRECTORY=m.dir), capture_output=True, text=True,
-                          timeout=PATIENCE_S, check=False)
-    warned = re.findall(r"([^/]+) may hold data that the server has lost", done.stderr)
+    """Returns the names of the files that the timer's script warns of. The backups are in m.dir."""
+    env = environment(DIRECTORY=m.dir, COPSE_ENDPOINTS=m.url, HOUR=hour)
+    done = subprocess.run(["copse-backup"], env=env, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+    warned = re.findall(r"^<4>Warning: .*/([^/]+) may hold data that the server has lost", done.stderr, re.M)
     assert done.returncode == status and (warned or not done.stderr), done
     return warned
 
@@ -138,4 +135,11 @@ def test_a_kept_file_that_cannot_be_read_stays(m):
 
 
 if __name__ == "__main__":
-    sys.exit(run(each=Member))
+    with tempfile.TemporaryDirectory() as programs:
+        install_backup_script(programs)
+        write_patient_copse(programs + "/copse")
+        date = pathlib.Path(programs, "date")
+        date.write_text('#!/bin/sh\n[ "$1" = +%H ] && echo "$HOUR" || echo Thu\n', encoding="ascii")
+        date.chmod(0o755)
+        os.environ["PATH"] = programs + ":" + os.environ["PATH"]
+        sys.exit(run(each=Member))

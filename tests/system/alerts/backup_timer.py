@@ -7,23 +7,26 @@ import shutil
 import subprocess
 import sys
 
+from lib.backup_script import install_backup_script
 from lib.harness import run
 from lib.lan import script_of
 from lib.member import Member, environment, free_url
 from lib.page import write_patient_copse
 from lib.procedure import Manual
+from system.durable.system_calls import needs_tracing, read_calls, strace
 
 UNIT = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse-backup.service.in")
 
 
 def script_of_unit():
-    return script_of(UNIT.read_text(encoding="utf-8").replace("/etc/copse/", "./").replace("%%", "%"))
+    return script_of(UNIT.read_text(encoding="utf-8").replace("/etc/copse/", "./"))
 
 
 def test_thursdays_backup_is_still_there_on_monday():
     with Member() as m:
         top = pathlib.Path(m.dir)
         write_patient_copse(top / "copse")
+        install_backup_script(top)
         script = script_of_unit()
 
         def stand_in(name, command):
@@ -46,8 +49,39 @@ def test_thursdays_backup_is_still_there_on_monday():
         assert sorted(kept) == [name + ".jsonl" for name in ("22", "23", "Fri", "Mon", "Thu", "latest")], sorted(kept)
         assert "Thursday 23:00" in kept["Thu.jsonl"] and kept["23.jsonl"] == kept["Fri.jsonl"]
         assert back_up("Thursday 22:00", free_url()) != 0 and files() == kept
-        stand_in("cp", 'echo half >"$2"; exit 1')
-        assert back_up("Thursday 22:00") != 0 and files().keys() == kept.keys() and files()["Thu.jsonl"] == kept["Thu.jsonl"]
+        for name, failure in ("cp", 'echo half >"$2"; exit 1'), ("sync", 'test -d "$1"'):
+            stand_in(name, failure)
+            assert back_up("Thursday 22:00") != 0 and files().keys() == kept.keys(), name
+            assert files()["22.jsonl"] == kept["22.jsonl"] and files()["Thu.jsonl"] == kept["Thu.jsonl"], name
+            (top / name).unlink()
+        stand_in("sync", 'test ! -d "$1"')
+        assert back_up("Thursday 22:00") != 0, "the failed sync of the directory is ignored"
+
+
+def test_each_file_is_synced_before_it_gets_its_name_and_the_directory_at_the_end():
+    """The first run after an upgrade and a loss of data takes every kind of step."""
+    needs_tracing()
+    with Member() as m:
+        top = pathlib.Path(m.dir).resolve()
+        backups, trace = top / "backups", top / "trace"
+        write_patient_copse(top / "copse")
+        backups.mkdir()
+        (backups / "08.jsonl").write_bytes(m.ask("GET", "/v2/backup").body.replace(b',"index":', b',"index":9', 1))
+        env = environment(DIRECTORY=str(backups), COPSE_ENDPOINTS=m.url)
+        with subprocess.Popen([*strace(trace), install_backup_script(top)], env=env) as script:
+            assert script.wait() == 0
+        unsynced, renamed = set(), []
+        for call in read_calls(trace, script.pid, str(top)):
+            if call.kind in ("create", "write"):
+                unsynced.add(call.path)
+            elif call.kind == "sync":
+                unsynced.discard(call.path)
+            elif call.kind == "rename":
+                assert call.path not in unsynced
+                unsynced.add(os.path.dirname(call.to))
+                renamed.append(os.path.basename(call.path))
+        assert not [path for path in unsynced if path.startswith(str(backups))]
+        assert renamed.count("copy.part") == 3 and "latest.jsonl.kept" in renamed
 
 
 def test_the_settings_of_the_manual_work_on_a_server_with_a_password():
@@ -56,6 +90,7 @@ def test_the_settings_of_the_manual_work_on_a_server_with_a_password():
     with Member() as m:
         top = pathlib.Path(m.dir)
         write_patient_copse(top / "copse")
+        install_backup_script(top)
         env = environment(PATH="%s:%s" % (top, os.environ["PATH"]))
         typed = "".join(block.command for step in steps for block in step.blocks)
         typed = typed.replace("http://127.0.0.1:2379", m.url).replace("/etc/copse/", "./").replace("/var/backups/copse", "backups")

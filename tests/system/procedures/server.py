@@ -60,7 +60,7 @@ def run_empty(server):
     on(server.host, "systemctl start copse-backup")
     (kept,) = on(server.host, "cd %s && ls *.kept" % BACKUPS).split()
     on(server.host, "systemctl start copse-backup")
-    eventually(ssh(server.host, "test $(journalctl -t copse-backup | grep -c 'Warning: .*%s') -ge 2" % kept))
+    eventually(ssh(server.host, "test $(journalctl -p warning -t copse-backup | grep -c ': Warning: .*%s') -ge 2" % kept))
     return kept
 
 
