@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/memory.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 
 #include <inttypes.h>
@@ -58,7 +59,7 @@ int memory_too_small(const struct memory_budget *budget, uint64_t data_bytes, st
     uint64_t needed_bytes = num_max(memory_needed(data_bytes), budget->limit_bytes / 4 * 5);
     return err_set(e, ERR_FULL,
                    "the data needs about %" PRIu64 "M of memory, and the limit is %" PRIu64
-                   "M: raise --max-memory, or the limit of the container, unit or ulimit",
+                   "M: " MEMORY_ADVICE ". Check the limit of its container, unit or ulimit",
                    needed_bytes / MIB, budget->limit_bytes / MIB);
 }
 

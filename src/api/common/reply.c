@@ -3,6 +3,7 @@
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/memory_advice.h"
 #include "base/proto/url.h"
 #include "data/codec/render.h"
 
@@ -115,7 +116,7 @@ void api_try_later(struct api_reply *out, const char *cause)
 void api_no_room(struct api_reply *out, bool for_good)
 {
     if (for_good) {
-        api_error(out, V2_NO_MEMORY, SPAN("ask for less at a time, or raise --max-memory"), 0);
+        api_error(out, V2_NO_MEMORY, SPAN("ask for less at a time, or " MEMORY_ADVICE), 0);
         return;
     }
     api_try_later(out, V2_TOO_MANY_REQUESTS);

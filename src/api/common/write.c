@@ -3,6 +3,7 @@
 #include "api/common/reply.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "data/codec/write_cost.h"
 #include "data/store/read.h"
@@ -12,7 +13,7 @@
 /* No transaction that the store accepts needs more, so counting can stop here. */
 #define NEED_BYTES_MAX (8 * ((uint64_t)LIMIT_TXN_ANSWER_BYTES + 2 * (uint64_t)LIMIT_FORM_BYTES))
 #define NO_ROOM_NOW                                                                                \
-    V2_NO_FREE_MEMORY " of a member: retry, write less at a time, or raise --max-memory"
+    V2_NO_FREE_MEMORY " of a member: retry, write less at a time, or " MEMORY_ADVICE_FOR("it")
 
 /* What no member can read would end them all, at each start again: it must not reach the log. */
 static bool is_readable(const struct blob *command)
@@ -71,11 +72,11 @@ static bool refuse_too_large(struct memory_budget *budget, uint64_t bytes, struc
     atomic_fetch_add(&budget->refused_writes, 1);
     log_seldom(LOG_WARN, "memory.write_too_large", LOG_U("needs_bytes", bytes),
                LOG_U("limit_bytes", most_bytes), LOG_S("effect", "the write is refused"),
-               LOG_S("do", "write less at a time, or raise --max-memory of the smallest member"));
+               LOG_S("do", "write less at a time, or " MEMORY_ADVICE_FOR("the smallest member")));
     struct buf cause = {0};
     buf_printf(&cause,
                "this write needs %.1f MiB of memory for its new and old values, and the smallest "
-               "member allows %.1f MiB: write less at a time, or raise its --max-memory",
+               "member allows %.1f MiB: write less at a time, or " MEMORY_ADVICE_FOR("it"),
                (double)bytes / MIB, (double)most_bytes / MIB);
     api_error(out, V2_NO_MEMORY, buf_as_span(&cause), 0);
     buf_fini(&cause);

@@ -6,6 +6,7 @@
 #include "api/common/write.h"
 #include "api/history/history_rollback.h"
 #include "api/routes.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "cluster/engine/status.h"
 #include "data/codec/render_past.h"
@@ -117,7 +118,7 @@ static void put_rule(const struct api_call *call, const struct history_request *
     if (write->variant > room_bytes)
         buf_printf(&write->text,
                    "memory has room for only %.1f MiB of this history, so changes will be dropped "
-                   "sooner: lower --max-bytes, or raise --max-memory",
+                   "sooner: lower --max-bytes, or " MEMORY_ADVICE,
                    (double)room_bytes / MIB);
 }
 

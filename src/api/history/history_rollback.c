@@ -4,6 +4,7 @@
 #include "api/common/etag.h"
 #include "api/common/reply.h"
 #include "api/common/write.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "base/proto/fence_line.h"
 #include "data/codec/render_past.h"
@@ -278,7 +279,7 @@ static enum v2_code plan_within_memory(const struct api_call *call, const struct
 static void advise_steps(struct api_reply *out, const struct history_request *h)
 {
     struct buf cause = {0};
-    buf_printf(&cause, "the changes do not fit into memory at once: use %s, or raise --max-memory",
+    buf_printf(&cause, "the changes do not fit into memory at once: use %s, or " MEMORY_ADVICE,
                steps_advice(h));
     api_reply_fini(out);
     api_error(out, V2_NO_MEMORY, buf_as_span(&cause), 0);

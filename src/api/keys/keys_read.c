@@ -11,6 +11,7 @@
 #include "api/common/reply.h"
 #include "api/keys/listing_cache.h"
 #include "base/json/jsonw.h"
+#include "base/memory_advice.h"
 #include "base/proto/limits.h"
 #include "data/codec/render.h"
 #include "data/store/read.h"
@@ -95,8 +96,8 @@ static void show(const struct api_call *call, struct found *found, const struct 
         list(call, found, k, out);
     } else if (view.value.len > MEMORY_HOLD_SMALL &&
                !memory_has_room(call->api->memory, jsonw_str_bytes(view.value))) {
-        api_try_later(&out->reply, V2_NO_FREE_MEMORY
-                      ": retry, add the parameter raw, or raise --max-memory");
+        api_try_later(&out->reply,
+                      V2_NO_FREE_MEMORY ": retry, add the parameter raw, or " MEMORY_ADVICE);
         out->reply.lacks = LACKS_A_HOLD;
     } else {
         render_get_node(&out->reply.body, found->node, k->path,

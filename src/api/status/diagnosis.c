@@ -1,6 +1,7 @@
 #include "api/status/diagnosis.h"
 
 #include "api/common/reply.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "cluster/membership/initial_cluster.h"
 
@@ -262,8 +263,9 @@ static void check_memory(const struct member_report *r, struct problem *p)
     else
         return;
     p->kind = PROBLEM_MEMORY;
-    buf_lit(&p->remedy, "Delete keys (copse du finds the largest), keep less history, or restart "
-                        "it with a higher --max-memory.");
+    buf_lit(&p->remedy,
+            "Delete keys (copse du finds the largest), or keep less history. Or " MEMORY_ADVICE
+            ", and then restart it.");
 }
 
 static void check_disk(const struct survey_member *m, struct problem *p)

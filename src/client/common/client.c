@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
@@ -399,9 +400,9 @@ void client_tell_of_pause(struct client *c, const struct fail *f, unsigned pause
     c->has_told_of_pause = true;
     fputs(lacks_memory
               ? "Waiting for the server to have enough free memory. If this lasts, the request is "
-                "too large for it: raise --max-memory of the members, or do less at a time.\n"
+                "too large for it: do less at a time, or " MEMORY_ADVICE_FOR("the members") ".\n"
               : "Waiting for the server, which has too many requests at once. If `copse status` "
-                "shows that it is short of memory, raise its --max-memory.\n",
+                "shows that it is short of memory, " MEMORY_ADVICE_FOR("it") ".\n",
           stderr);
 }
 

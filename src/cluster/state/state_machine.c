@@ -3,6 +3,7 @@
 #include "base/json/jsonw.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_advice.h"
 #include "base/memory_budget.h"
 #include "base/num.h"
 #include "cluster/state/proposal.h"
@@ -127,7 +128,7 @@ static struct event *make_event(struct state_machine *s, const struct store_resu
         return render_event(r, time_at(s, stamp_ns));
     log_seldom(LOG_WARN, "memory.event_dropped", LOG_U("index", r->index),
                LOG_S("effect", "the write is applied, but watchers must read the keys again"),
-               LOG_S("do", "if this continues, raise --max-memory of this member"));
+               LOG_S("do", "if this continues, " MEMORY_ADVICE_FOR("this member")));
     return bare_event(r);
 }
 
@@ -178,7 +179,7 @@ static void end_changes(struct state_machine *s, const struct command *c)
                    LOG_U("bytes", emptied->bytes), LOG_U("oldest", emptied->oldest),
                    LOG_S("effect", "this change and all before it cannot be undone"),
                    LOG_S("do", c->memory_full
-                                   ? "delete keys, or raise --max-memory"
+                                   ? "delete keys, or " MEMORY_ADVICE
                                    : "allow more with copse history --keep AGE --max-bytes N"));
 }
 

@@ -1,6 +1,7 @@
 /* http_server: start, drain and stop. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "server/clients/host.h"
 #include "server/clients/worker.h"
@@ -66,7 +67,7 @@ bool http_server_fits_watch(const struct http_server *s, unsigned watches)
         (watches < WRITERS_WITHOUT_MEMORY || !memory_is_exhausted(s->conf.memory)))
         return true;
     log_seldom(LOG_WARN, "http.crowded", LOG_S("effect", "new watches are refused"),
-               LOG_S("do", "raise --max-memory"));
+               LOG_S("do", MEMORY_ADVICE));
     return false;
 }
 

@@ -1,6 +1,7 @@
 #include "server/clients/memory_wait.h"
 
 #include "base/log.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 
 /* Counting looks instead of time keeps a pause of this process from being blamed on a client. */
@@ -112,7 +113,7 @@ static void cut(struct request *k)
 {
     log_seldom(LOG_WARN, "http.client_cut",
                LOG_S("reason", "it has stalled, and held memory that another request needs"),
-               LOG_S("do", "repeat the request, or raise --max-memory"));
+               LOG_S("do", "repeat the request, or " MEMORY_ADVICE));
     if (k->conn->stage == HTTPD_BODY) {
         k->crowded_out = true;
         request_drop_body(k);

@@ -3,6 +3,7 @@
 
 #include "api/watch/watch_lines.h"
 #include "base/log.h"
+#include "base/memory_advice.h"
 #include "server/clients/cors.h"
 #include "server/clients/request_log.h"
 
@@ -251,7 +252,7 @@ enum httpd_next reply_next_piece(struct request *k, struct httpd_bytes *piece)
         log_seldom(LOG_WARN, "http.reader_cut",
                    LOG_S("reason", "a listing or backup found no memory for a large value"),
                    LOG_U("needs_bytes", text.len),
-                   LOG_S("do", "repeat the request, or raise --max-memory"));
+                   LOG_S("do", "repeat the request, or " MEMORY_ADVICE));
         buf_fini(&text);
         return HTTPD_ABORT;
     }

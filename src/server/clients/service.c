@@ -1,6 +1,7 @@
 /* service: all that httpd calls: the steps of a request, mail from the engine, and draining. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_advice.h"
 #include "server/clients/answer_request.h"
 #include "server/clients/client_watch.h"
 #include "server/clients/memory_wait.h"
@@ -18,8 +19,9 @@ static bool is_full(void *server, unsigned connections)
 static void on_refused(void *server)
 {
     (void)server;
-    log_seldom(LOG_WARN, "http.crowded", LOG_S("effect", "new connections are refused"),
-               LOG_S("do", "raise --max-connections, --max-memory or the limit of open files"));
+    log_seldom(
+        LOG_WARN, "http.crowded", LOG_S("effect", "new connections are refused"),
+        LOG_S("do", "raise --max-connections or the limit of open files, or " MEMORY_ADVICE));
 }
 
 static void on_head(struct httpd_conn *conn, const struct httpd_head *head)
@@ -202,7 +204,7 @@ static void give_pins_back(struct worker *w)
         if (cut_pinned(CP_CONTAINER_OF(at, struct client, conn.place)))
             log_seldom(LOG_WARN, "http.reader_cut",
                        LOG_S("reason", "a listing, backup or watch kept old data in memory"),
-                       LOG_S("do", "repeat the request, or raise --max-memory"));
+                       LOG_S("do", "repeat the request, or " MEMORY_ADVICE));
     }
 }
 

@@ -3,6 +3,7 @@
 #include "base/descriptors.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/memory_advice.h"
 #include "base/memory_budget.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
@@ -84,7 +85,8 @@ static void on_refused(void *ctx)
 {
     (void)ctx;
     log_seldom(LOG_WARN, "proxy.crowded", LOG_S("effect", "new connections get HTTP 503"),
-               LOG_S("do", "raise --max-connections, --max-memory or the limit of open files"));
+               LOG_S("do", "raise --max-connections or the limit of open files, "
+                           "or " MEMORY_ADVICE_FOR("the proxy")));
 }
 
 static const struct httpd_service service = {

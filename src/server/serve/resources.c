@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/memory.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/status.h"
@@ -108,11 +109,13 @@ static uint64_t measure_memory(struct resources *r, const struct engine_figures 
     r->trimmed_bytes = num_min(r->trimmed_bytes, bytes);
     memory_budget_measured(&r->memory, bytes, figures->now[FIGURE_DATA_BYTES]);
     if (memory_is_exhausted(&r->memory))
-        log_seldom(LOG_WARN, "memory.exhausted", LOG_U("resident_bytes", bytes),
-                   LOG_U("limit_bytes", r->memory.limit_bytes),
-                   LOG_S("effect", "writes that add data are refused"),
-                   LOG_S("do", "delete keys (copse du finds the largest), close connections, or "
-                               "raise --max-memory"));
+        log_seldom(
+            LOG_WARN, "memory.exhausted", LOG_U("resident_bytes", bytes),
+            LOG_U("limit_bytes", r->memory.limit_bytes),
+            LOG_S("effect", "writes that add data are refused"),
+            LOG_S(
+                "do",
+                "delete keys (copse du finds the largest), close connections, or " MEMORY_ADVICE));
     return bytes;
 }
 

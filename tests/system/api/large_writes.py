@@ -165,7 +165,7 @@ def test_what_cannot_be_replaced_can_be_deleted():
         same(put(m, BINARY * 3000000).status, 201)
         response = wait_for(lambda: (r := put(m, BINARY * 3000000)).status != 503 and [r], "no room for the body")[0]
         same((response.status, response.json["errorCode"]), (507, 606))
-        assert "needs 40.1 MiB" in response.json["cause"] and "--max-memory" in response.json["cause"], response
+        assert "needs 40.1 MiB" in response.json["cause"] and "more memory and raise --max-memory if" in response.json["cause"], response
         assert "\ncopse_memory_refused_writes_total 1\n" in m.ask("GET", "/metrics").text
         wait_for(lambda: "memory.write_too_large" in m.log(), "the refusal is not logged")
         m.kill()

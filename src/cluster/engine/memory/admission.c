@@ -1,6 +1,7 @@
 #include "cluster/engine/memory/admission.h"
 
 #include "base/log.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 
 #include <inttypes.h>
@@ -81,7 +82,7 @@ static enum admission_verdict compact(struct admission *a, const struct memory_s
         LOG_WARN, "history.gives_way", LOG_SPAN("key", past_rule_key(rule)),
         LOG_U("oldest", a->compaction.before), LOG_MEMBER("member", why->member),
         LOG_S("effect", "memory is full, so older changes can no longer be undone"),
-        LOG_S("do", "lower --max-bytes of the history, or raise --max-memory of that member"));
+        LOG_S("do", "lower --max-bytes of the history, or " MEMORY_ADVICE_FOR("that member")));
     return ADMISSION_COMPACT;
 }
 
@@ -127,14 +128,13 @@ enum admission_verdict admission_judge(struct admission *a, struct blob *command
         why->needed_bytes = data_bytes;
     } else if (lacks_room) {
         atomic_fetch_add(&env->memory->refused_writes, 1);
-        log_seldom(
-            LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),
-            LOG_U("data_bytes", why->data_bytes), LOG_U("data_limit_bytes", why->data_limit_bytes),
-            LOG_U("needs_bytes", why->needed_bytes),
-            LOG_S("effect", "writes that add data are refused"),
-            LOG_S(
-                "do",
-                "delete keys (copse du finds the largest), or raise --max-memory of that member"));
+        log_seldom(LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),
+                   LOG_U("data_bytes", why->data_bytes),
+                   LOG_U("data_limit_bytes", why->data_limit_bytes),
+                   LOG_U("needs_bytes", why->needed_bytes),
+                   LOG_S("effect", "writes that add data are refused"),
+                   LOG_S("do", "delete keys (copse du finds the largest), or " MEMORY_ADVICE_FOR(
+                                   "that member")));
         return ADMISSION_REFUSE;
     }
     /* Whether it fits depends on the writes before it. */
@@ -159,7 +159,7 @@ void admission_explain(const struct admission *a, const struct memory_shortage *
         buf_printf(out, "%" PRIx64, why->member);
     buf_printf(out,
                " holds %.1f of at most %.1f MiB of data in %" PRIu64 " MiB of memory: %s, "
-               "or raise its --max-memory",
+               "or " MEMORY_ADVICE_FOR("it"),
                (double)why->data_bytes / MIB, (double)why->data_limit_bytes / MIB,
                why->memory_limit_bytes / MIB,
                is_too_large(why) ? "write less at a time" : "delete keys");

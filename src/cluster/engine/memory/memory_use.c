@@ -1,6 +1,7 @@
 #include "cluster/engine/memory/memory_use.h"
 
 #include "base/log.h"
+#include "base/memory_advice.h"
 #include "base/num.h"
 #include "cluster/engine/common/conf.h"
 #include "cluster/engine/disk/disk_log.h"
@@ -48,7 +49,7 @@ static void warn_if_nearly_full(struct memory_use *use, uint64_t data_bytes, uin
     log_warn("memory.nearly_full", LOG_U("data_bytes", data_bytes),
              LOG_U("data_limit_bytes", limit_bytes),
              LOG_S("effect", "at the limit, writes that add data are refused"),
-             LOG_S("do", "delete keys (copse du finds the largest), or raise --max-memory"));
+             LOG_S("do", "delete keys (copse du finds the largest), or " MEMORY_ADVICE));
 }
 
 /* Returns true if old versions take more than their share. */
