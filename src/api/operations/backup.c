@@ -72,7 +72,9 @@ void backup_handle(const struct api_call *call, struct api_result *out)
     if (exposes_hashes(view_version(call->view)) ||
         (b != NULL && b->taken && exposes_hashes(b->dump.version))) {
         api_message(&out->reply, 403,
-                    SPAN("users exist and auth is off: enable it, or use copse backup --data-dir"));
+                    SPAN("users exist and auth is off: enable it, or use copse backup --data-dir. "
+                         "If the server's files are gone, save the output of copse export --hidden "
+                         "/ instead. It lacks the accounts, and copse import loads it"));
     } else if (b == NULL) {
         ask_engine(call->api->engine, out);
     } else if (b->taken) {

@@ -215,10 +215,10 @@ static void end_if_data_is_lost(const struct engine *e)
     log_error("member.without_data", LOG_MEMBER("member", e->env.self),
               LOG_S("dir", e->conf.dir->path),
               LOG_S("reason", "this member has already been bootstrapped, but its data directory "
-                              "is new: it has lost its data and could vote twice"),
-              LOG_S("do", "stop the service, and move this directory away. Then put the member's "
-                          "data back, or correct --data-dir; or else remove the member, and add it "
-                          "again"));
+                              "is new, so it could vote twice"),
+              LOG_S("do", "stop the service, and move this directory away. Then correct "
+                          "--data-dir, or put the member's data back. Only if it has lost its "
+                          "data, remove the member, and add it again"));
     _exit(e->conf.lost_data_status != 0 ? e->conf.lost_data_status : EXIT_FAILURE);
 }
 

@@ -65,8 +65,9 @@ static int bootstrapped(int code, uint64_t id, struct span name, struct err *e)
 {
     return err_set(e, code,
                    "member %" PRIx64 " has already been bootstrapped, but its data directory is "
-                   "empty: it has lost its data and could vote twice. Put its data back; or on "
-                   "another member: copse member remove %" PRIx64 ", then copse member add %.*s "
+                   "empty. Check --data-dir and its disk first. If it has lost its data, it could "
+                   "vote twice, so run on another member: copse member remove %" PRIx64
+                   ", then copse member add %.*s "
                    "URL, and start here with what that prints",
                    id, id, (int)name.len, name.ptr);
 }
@@ -86,7 +87,7 @@ int remote_members_may_found(const struct remote_members *r, struct span from,
             self->name.ptr);
     const struct command_member *m = find_id(r, self->id);
     if (m == NULL)
-        return err_set(e, ERR_FOREIGN,
+        return err_set(e, ERR_USAGE,
                        "member %" PRIx64 " was removed from cluster %" PRIx64
                        " (says %.*s), which is permanent: to come back as another member: copse "
                        "member add %.*s URL there, and start with --initial-cluster-state=existing",

@@ -22,8 +22,8 @@ int remote_members_parse(struct remote_members *r, struct span body, uint64_t cl
 void remote_members_fini(struct remote_members *r);
 
 /* Whether SELF may found the cluster, if the member at FROM responds with R. ERR_USAGE: a member
- * with this id has been at work, so SELF has lost its data. ERR_FOREIGN: R is another cluster, or
- * has removed SELF. */
+ * with this id has been at work, so SELF has lost its data, or R has removed SELF. ERR_FOREIGN: R
+ * is another cluster. */
 int remote_members_may_found(const struct remote_members *r, struct span from,
                              const struct initial_cluster *f, const struct founder *self,
                              struct err *e) CP_MUST_CHECK;

@@ -21,7 +21,7 @@
 #define JOIN_REMIND_MS   60000 /* between two lines of the log that say the same */
 #define TO_BEGIN_AGAIN                                                                             \
     "if most have lost their data, see repair.md; if you wiped all members to begin again, set "   \
-    "initial-cluster-state to new"
+    "initial-cluster-state to new on all, and restart them"
 
 _Static_assert(OPTIONS_URLS <= LIMIT_MEMBERS, "all of --join can be asked");
 
@@ -234,11 +234,11 @@ static int be_let_in(struct bootstrap *b, const struct options *o, uint64_t log_
     uint64_t end_ns = clock_mono_ns(&clock_system) + JOIN_PATIENCE_MS * (uint64_t)NS_PER_MS;
     if (b->n_others == 0)
         return err_set(e, ERR_USAGE,
-                       "--initial-cluster-state=existing, but %s has no data. If it is lost, run "
-                       "copse service restore BACKUP. Without systemd, run copse restore as the "
-                       "server's user (from etcd: with --as-member). --initial-cluster names no "
-                       "other member to ask, so to join, use copse member add. For an empty store "
-                       "without passwords, set initial-cluster-state to new",
+                       "--initial-cluster-state=existing, but %s has no data. If other members "
+                       "run, do not restore: join them with copse member add (see repair.md). If "
+                       "the only copy is lost, run copse service restore BACKUP, or without "
+                       "systemd, copse restore as the server's user (from etcd: with --as-member). "
+                       "For an empty store without passwords, set initial-cluster-state to new",
                        o->data_dir);
     for (bool said = false;; said = true) {
         int rv = ask_to_join(b, log_of, e);

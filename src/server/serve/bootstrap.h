@@ -47,9 +47,9 @@ int bootstrap_is_member(const char *data_dir, bool *is, struct err *e) CP_MUST_C
 void bootstrap_alone(const struct options *o, struct buf *out);
 /* Whether a start without data would found a cluster of one. Call it after bootstrap_begin. */
 bool bootstrap_would_found_alone(const struct bootstrap *b, const struct options *o);
-/* Whether a start that is refused because the member has lost its data must not be retried. With
- * the state new, such members would found an empty cluster as soon as the last one with data stops.
- * Under the name etcd, scripts expect the exit status that etcd has. */
+/* Whether a start that is refused because the member has lost its data, or was removed, must not be
+ * retried. With the state new, such members would found an empty cluster as soon as the last one
+ * with data stops. Under the name etcd, scripts expect the exit status that etcd has. */
 bool bootstrap_forbids_retry(const struct options *o);
 /* After engine_stop. */
 void bootstrap_end(struct bootstrap *b);

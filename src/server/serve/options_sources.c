@@ -77,8 +77,9 @@ int options_blame_data_dir(const struct options *o, struct err *e)
         struct buf cure = {0};
         if (is_another_users(o->data_dir)) {
             buf_printf(&cure,
-                       "; it belongs to another user, so a program such as etcd may need it. Set "
-                       "--data-dir to a directory that user %u owns",
+                       "; it belongs to another user, so a program such as etcd may need it. If it "
+                       "holds copse's data, user %u must own it and all that is in it. Is the "
+                       "right disk mounted?",
                        geteuid());
         } else if (access(member, F_OK) == 0) {
             buf_printf(&cure, "; if only copse uses this directory, run chown -R %u:%u ", geteuid(),
@@ -174,7 +175,10 @@ static void warn_of_unused_dir(const struct options *o)
 static void warn_of_losers(const struct options *o, size_t row)
 {
     char winner[OPTIONS_VARIABLE_BYTES], loser[OPTIONS_VARIABLE_BYTES];
-    if (o->from[row] == FROM_FLAG)
+    /* The manual has the operator set this over the state new in the files of `copse init`. */
+    bool is_founded = row == options_row(AT(initial_cluster_state)) &&
+                      strcmp(o->initial_cluster_state, "existing") == 0;
+    if (o->from[row] == FROM_FLAG || is_founded)
         return;
     for (enum option_source source = FROM_FILE; source < o->from[row]; source++)
         if ((o->beaten[row] & (1U << source)) != 0)

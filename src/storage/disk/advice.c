@@ -16,8 +16,8 @@ static const struct {
     {ENOSPC, "free some space on this file system, but delete none of the server's files"},
     {EDQUOT, "raise the quota"},
     {EIO, "look into the kernel's log, and put the data directory on a sound disk"},
-    {EACCES, "the user that copse runs as needs a directory of its own, with permission to write"},
-    {EPERM, "the user that copse runs as needs a directory of its own, with permission to write"},
+    {EACCES, "the user that copse runs as must own its data, and have permission to write it"},
+    {EPERM, "the user that copse runs as must own its data, and have permission to write it"},
     {EMFILE, "raise the limit of open files (ulimit -n, LimitNOFILE=)"},
     {ENFILE, "the whole system has too many open files: raise fs.file-max"},
     {-ERR_LOG_GONE, "do not stop this member before you have saved the data with copse backup; "

@@ -23,7 +23,7 @@ void datadir_close(struct datadir *d);
  * *HOLDER: the process that has it in use, -1 when it is not known which, 0: none. */
 int datadir_look(struct datadir *d, const char *path, long *holder, struct err *e) CP_MUST_CHECK;
 /* Makes PATH and what is missing above it, mode 0700, durably. */
-#define DATADIR_DANGLING "the target of this link does not exist; create it, or mount its disk"
+#define DATADIR_DANGLING "the target of this link does not exist: is its disk mounted?"
 int datadir_make(const char *path, struct err *e) CP_MUST_CHECK;
 /* The same, but fails if the directory above PATH is missing. */
 int datadir_make_one(const char *path, struct err *e) CP_MUST_CHECK;

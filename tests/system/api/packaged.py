@@ -144,6 +144,17 @@ def test_variables_of_etcd_turn_tls_on():
         assert status_of(s.url, "/v2/keys/a", "PUT") in (0, 400) and status_of(url, "/v2/keys/a", "PUT") == 0
 
 
+def test_the_state_existing_overrides_the_file_of_init_silently():
+    with Packaged() as s:
+        s.popen["cwd"] = s.init()
+        s.serve("--config-file", "copse.yaml")
+        assert s.stop() == 0
+        assert "option.overridden" not in s.serve("--config-file", "copse.yaml", COPSE_INITIAL_CLUSTER_STATE="existing")
+        assert s.stop() == 0
+        assert "option.overridden" in s.serve("--config-file", "copse.yaml", COPSE_INITIAL_CLUSTER_STATE="new",
+                                              ETCD_INITIAL_CLUSTER_STATE="existing")
+
+
 def test_the_file_of_init_turns_tls_on():
     with Packaged() as s:
         s.popen["cwd"] = files = s.init()

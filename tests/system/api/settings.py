@@ -179,7 +179,7 @@ def test_print_config_refuses_what_a_start_refuses():
                               (["--listen-metrics-urls", "http://no.such.host.invalid:1"], "--listen-metrics-urls takes addresses"),
                               (["--listen-peer-urls", twice, "--listen-metrics-urls", twice],
                                "which cannot serve both"),
-                              (["--data-dir", link], "the target of this link does not exist")):
+                              (["--data-dir", link], "the target of this link does not exist: is its disk mounted?")):
             start = serve(*data, *flags)
             done = serve(*data, *flags, "--print-config")
             assert reason in start.stderr and reason in done.stderr, (flags, start, done)
@@ -233,6 +233,7 @@ def test_no_advice_takes_the_directory_of_another_user():
         for name in "etcd", "etcd/default", "open":
             said = advice(ETCD_DATA_DIR=top + "/" + name)
             assert "belongs to another user" in said and "chown" not in said, said
+            assert "must own it" in said and "Set --data-dir" not in said, "another directory would be an empty, open store"
         assert "must own the data directory" in advice(ETCD_DATA_DIR=top + "/restored")
 
         os.makedirs(top + "/own/proxy/cluster.d")

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 
+from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import Member, Proxy, copse, environment, free_url
 from lib.mock import Mock
@@ -95,7 +96,7 @@ def test_members_that_were_all_wiped_are_told_how_to_begin_again():
         assert wiped.launch().ended() == 2 and "set initial-cluster-state to new" in wiped.log()
         wiped.launch("wiped=%s,gone=http://127.0.0.1:%d" % (wiped.peer, refusing_port())).logs("bootstrap.waiting")
         wiped.kill()
-        assert re.search("bootstrap.waiting .* do=.*set initial-cluster-state to new", wiped.log()), wiped.log()
+        assert re.search("bootstrap.waiting .* do=.*set initial-cluster-state to new on all, and restart them", wiped.log()), wiped.log()
 
 
 def test_a_single_server_that_has_lost_its_data_is_told_to_restore():
@@ -107,10 +108,30 @@ def test_a_single_server_that_has_lost_its_data_is_told_to_restore():
         shutil.rmtree(m.data)
         assert m.launch(None, COPSE_INITIAL_CLUSTER_STATE="existing").ended() == 2
         error = m.log().splitlines()[-1]
-        assert re.search(re.escape(m.data) + " has no data.*copse service restore.*copse restore.*member add.*state to new", error), error
+        assert re.search(re.escape(m.data) + " has no data. If other members run.*member add.*service restore.*copse restore.*state to new", error)
         assert error.endswith("comes from COPSE_INITIAL_CLUSTER_STATE)"), error
         assert copse("restore", backup, "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer)[0] == 0
         assert m.launch(None, COPSE_INITIAL_CLUSTER_STATE="existing").wait_healthy().get("/k") == "kept"
+
+
+def test_a_founder_without_data_is_not_retried_even_after_its_removal():
+    """Two such hosts would found an empty cluster as soon as the others are down. The unit does not retry status 2."""
+    with Cluster(3) as c:
+        c.start()
+        m1, m2, m3 = c.all
+        for m in m1, m2:
+            wait_for(lambda m=m: m3.url in m.ask("GET", "/v2/members").text, "m3 does not publish its URL")
+        member_id, = [row["id"] for row in m1.ask("GET", "/v2/members").json["members"] if row["name"] == m3.name]
+        assert m3.stop() == 0
+        m3.data += ".mistyped"
+        assert m3.launch(c.initial()).ended() == 2
+        assert re.search("already been bootstrapped.*Check --data-dir.*member remove", m3.log().splitlines()[-1])
+        wait_for(lambda: m1.try_ask("DELETE", "/v2/members/" + member_id).status in (204, 410), "m3 is not removed")
+        wait_for(lambda: m3.url not in m2.ask("GET", "/v2/members").text, "m2 does not learn of the removal")
+        assert m3.launch(c.initial()).ended() == 2 and "was removed from cluster" in m3.log().splitlines()[-1]
+        os.symlink(m3.program, m3.dir + "/etcd")
+        m3.program, m3.command = m3.dir + "/etcd", []
+        assert m3.launch(c.initial()).ended() == 1 and "was removed from cluster" in m3.log().splitlines()[-1]
 
 
 def test_a_variable_from_an_earlier_repair_is_named():

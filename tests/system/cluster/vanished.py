@@ -3,6 +3,8 @@
 """Files vanish under a running member that holds the only copy of the data."""
 import glob
 import os
+import pathlib
+import re
 import shutil
 import sys
 
@@ -68,6 +70,21 @@ def test_a_full_segment_does_not_end_the_member():
         assert m.ask("PUT", "/v2/keys/k", "value=" + "y" * 900000).status == 500
         refuses_writes(m)
         m.ctl("backup", m.dir + "/backup")
+
+
+def test_the_keys_can_be_saved_although_users_forbid_a_backup():
+    with Member() as m, Member() as new:
+        m.put("/k", "kept")
+        m.put("/_hidden/k", "kept too")
+        m.ctl("user", "add", "ann:annpw")
+        os.rename(m.data, m.dir + "/away")
+        refuses_writes(m)
+        refused = m.ctl("backup", m.dir + "/backup", status=None)
+        assert refused.returncode != 0 and "lacks the accounts, and copse import loads it" in refused.stderr
+        advised = re.search("the output of copse (.*) instead", refused.stderr)[1].split()
+        pathlib.Path(m.dir, "rescue").write_text(m.ctl(*advised).stdout, encoding="utf-8")
+        new.ctl("import", m.dir + "/rescue")
+        assert (new.get("/k"), new.get("/_hidden/k")) == ("kept", "kept too")
 
 
 def test_a_backup_works_after_all_directories_are_deleted():

@@ -130,7 +130,10 @@ static void set_accounts(enum account_verb verb)
     store_publish(engine.store);
 }
 
-#define EXPOSED "{\"message\":\"users exist and auth is off: enable it, or use copse backup --data-dir\"}"
+#define EXPOSED                                                                                    \
+    "{\"message\":\"users exist and auth is off: enable it, or use copse backup --data-dir. If "   \
+    "the server's files are gone, save the output of copse export --hidden / instead. It lacks "   \
+    "the accounts, and copse import loads it\"}"
 
 /* Before the request, and while it waits: the user may be gone again when the reply begins. */
 TEST(hashes_are_not_for_everybody)

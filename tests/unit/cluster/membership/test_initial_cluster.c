@@ -294,6 +294,7 @@ TEST(verdict, .times = CP_COUNT(verdicts))
                  : remote_members_may_found(&r, SPAN("http://a:1"), &f, &f.founders[1], &e);
     int refusal = strcmp(verdicts[_i].what, "not added") == 0 ? ERR_NOT_FOUND
                   : strcmp(verdicts[_i].what, "wiped") == 0   ? ERR_USAGE
+                  : strcmp(verdicts[_i].what, "removed") == 0 ? ERR_USAGE
                                                               : ERR_FOREIGN;
     if (verdicts[_i].error == NULL)
         ck_assert_msg(rv == 0, "%s: %s", verdicts[_i].what, e.text);
