@@ -1,6 +1,7 @@
 /* exec_watch: a program run for each change. */
 #include "base/mem.h"
 #include "base/text_quote.h"
+#include "base/voice.h"
 #include "cli/watch/commands.h"
 #include "cli/watch/directory_check.h"
 #include "cli/watch/index_file.h"
@@ -16,6 +17,9 @@
 #include <unistd.h>
 
 #define VARIABLES 4
+
+static const char *const variable_names[VARIABLES] = {
+    "ETCD_WATCH_ACTION", "ETCD_WATCH_MODIFIED_INDEX", "ETCD_WATCH_KEY", "ETCD_WATCH_VALUE"};
 
 /* What to watch and what to run: the key stands alone before `--`, or it is the last argument.
  * Gives a list ended by NULL, in O. */
@@ -80,6 +84,18 @@ static char *variable(const char *name, struct span value)
     return b.ptr;
 }
 
+/* Whether ENTRY of the environment sets one of the variables that describe a change. */
+static bool describes_change(const char *entry)
+{
+    struct span rest = span_of(entry), name = span_cut(&rest, '=');
+
+    for (size_t i = 0; i < VARIABLES; i++) {
+        if (span_eq(name, span_of(variable_names[i])))
+            return true;
+    }
+    return false;
+}
+
 /* Gives a copy of the environment with the change in it; the last VARIABLES entries are owned. */
 static char **environment(const struct event_reply *e, size_t *owned_from)
 {
@@ -92,16 +108,18 @@ static char **environment(const struct event_reply *e, size_t *owned_from)
     char **env = mem_zalloc((n + VARIABLES + 1) * sizeof(*env));
 
     for (size_t i = 0; i < n; i++) {
-        if (!span_starts(span_of(environ[i]), SPAN("ETCD_WATCH_")))
+        if (!describes_change(environ[i]))
             env[kept++] = environ[i];
     }
     *owned_from = kept;
     snprintf(index, sizeof(index), "%llu",
              (unsigned long long)node_number(e->node, "modifiedIndex"));
-    env[kept++] = variable("ETCD_WATCH_ACTION", span_of(e->action));
-    env[kept++] = variable("ETCD_WATCH_MODIFIED_INDEX", span_of(index));
-    env[kept++] = variable("ETCD_WATCH_KEY", node_text(e->node, "key"));
-    env[kept++] = variable("ETCD_WATCH_VALUE", node_text(e->node, "value"));
+
+    const struct span values[VARIABLES] = {span_of(e->action), span_of(index),
+                                           node_text(e->node, "key"), node_text(e->node, "value")};
+
+    for (size_t i = 0; i < VARIABLES; i++)
+        env[kept++] = variable(variable_names[i], values[i]);
     return env;
 }
 
@@ -116,6 +134,8 @@ static enum exit_status cannot_start(const char *program, int errnum, bool has_i
         fprintf(stderr, "fork/exec %s: %s", program, buf_cstr(&words));
     if (has_index_file)
         fputs(", so exec-watch stops. The next start repeats this change.\n", stderr);
+    else if (voice_get() == VOICE_PLAIN) /* quirk: etcdctl does not end the line */
+        fputc('\n', stderr);
     buf_fini(&words);
     return EXIT_ARGUMENTS;
 }

@@ -12,7 +12,7 @@ import sys
 
 from lib.background import Background, state_of
 from lib.harness import Skipped, run, wait_for
-from lib.member import Member
+from lib.member import Member, environment
 from lib.plain_program import plain_program
 
 WORKER = "sh -c 'echo pid $$; exec sleep 600'"
@@ -189,6 +189,22 @@ def test_exec_watch_leaves_no_descendants():
                 client.send_signal(sig)
                 assert client.ended() == status
                 await_state(pids, "Z")
+
+
+def test_exec_watch_replaces_only_its_own_variables():
+    with Member() as m:
+        m.put("/k", "new")
+        given = environment(ETCD_WATCH_VALUE="old", ETCD_WATCH_VALUES="kept", ETCD_WATCH_DIR="kept too")
+        done = m.ctl("exec-watch", "--index-file", m.dir + "/index", "/k", "--", "printenv", "ETCD_WATCH_VALUE", "ETCD_WATCH_VALUES",
+                     "ETCD_WATCH_DIR", "ETCD_WATCH_MISSING", env=given, status=1)
+        assert done.stdout == "new\nkept\nkept too\n"
+
+
+def test_the_error_for_a_missing_program_is_a_whole_line():
+    with Member() as m:
+        after = str(m.put("/k") - 1)
+        for program, end in ("no-such-program", "$PATH\n"), ("/no/such/program", "directory\n"):
+            assert m.ctl("exec-watch", "--after-index", after, "/k", "--", program, status=1).stderr.endswith(end)
 
 
 def test_large_value_is_left_out():
