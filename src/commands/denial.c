@@ -91,6 +91,9 @@ void denial_explain(const struct session *s)
         add_lack(&text, s, lacks);
     } else if (s->client.user == NULL) {
         buf_printf(&text, "Guests may not do this. Log in with: %s -u NAME ...\n", s->program);
+    } else if (strcmp(s->client.user, "root") == 0) { /* root lacks no permission */
+        buf_lit(&text, "The password is wrong. If you have lost it, see \"The root password is "
+                       "lost\" in repair.md.\n");
     } else { /* older servers do not say which */
         buf_lit(&text, "The password is wrong, or the user lacks this permission.");
         point_to_roles(&text, s);
