@@ -44,8 +44,7 @@ static bool may_delete(const struct tree_input *in, struct buf *why)
     return false;
 }
 
-static enum exit_status read_input(const struct session *s, struct tree_input *in,
-                                   const struct opts *o)
+static enum exit_status read_input(struct session *s, struct tree_input *in, const struct opts *o)
 {
     const char *name = o->args_count > 0 ? o->args[0] : "-";
     bool is_file = strcmp(name, "-") != 0;

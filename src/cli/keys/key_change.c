@@ -23,7 +23,7 @@ static bool does(const struct key_change *c, const char *action)
 }
 
 /* The value behind the key, or standard input to its end. */
-static enum exit_status read_value(const struct session *s, const struct opts *o, struct buf *value)
+static enum exit_status read_value(struct session *s, const struct opts *o, struct buf *value)
 {
     if (o->args_count > 1) {
         buf_printf(value, "%s", o->args[1]);

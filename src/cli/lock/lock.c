@@ -97,16 +97,20 @@ static int hold(struct holder *h, const char *const *command)
 
 /* ---- before and after ---- */
 
-/* The status of the command. One that a signal has ended ends us in the same way, so that a loop of
- * a shell stops at Ctrl-C. */
-static enum exit_status end_as(int status)
+/* Returns the exit status of the command. If a signal has killed it, we die of the same one. A
+ * calling script stops at Ctrl-C only if it gets SIGINT too, and it got none while the job had the
+ * terminal. */
+static enum exit_status end_as(const struct lock_job *job)
 {
     const struct rlimit none = {0};
+    int status = job->status;
 
     if (WIFEXITED(status))
         return (enum exit_status)WEXITSTATUS(status);
     fflush(stdout);
     (void)setrlimit(RLIMIT_CORE, &none); /* the core is the command's */
+    if (job->died_of_ctrl_c)
+        (void)kill(0, SIGINT);
     program_die_of(WTERMSIG(status));
 }
 
@@ -160,7 +164,7 @@ static enum exit_status run_with(struct session *s, const struct opts *o, struct
     buf_fini(&h.why_lost);
     if (errnum != 0)
         return (enum exit_status)program_explain(command[0], errnum);
-    return held ? end_as(h.job.status) : EXIT_LOCK_LOST;
+    return held ? end_as(&h.job) : EXIT_LOCK_LOST;
 }
 
 static enum exit_status check_arguments(const struct opts *o)

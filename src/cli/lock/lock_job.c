@@ -97,6 +97,7 @@ static void on_command_stopped(struct lock_job *job, int sig)
 {
     if ((sig == SIGTTIN || sig == SIGTTOU) && are_in_foreground(job)) {
         job->has_terminal = job->is_stopped = true;
+        interrupt_witness_start(&job->witness, job->pid);
         set_foreground(job, job->pid);
     } else if (sig != SIGSTOP) {
         stop_with_job(job);
@@ -111,6 +112,7 @@ static void on_command_ended(struct lock_job *job, int status)
 
     job->has_ended = true;
     job->status = status;
+    job->died_of_ctrl_c = interrupt_witness_end(&job->witness) && sig == SIGINT;
     job->is_signalled = job->is_signalled || sig != 0;
     if (!job->is_signalled)
         return;
@@ -130,6 +132,8 @@ static void reap(struct lock_job *job)
     pid_t pid;
 
     while ((pid = waitpid(-1, &status, WNOHANG | WUNTRACED)) > 0) {
+        if (pid == job->witness.pid && !WIFSTOPPED(status))
+            (void)interrupt_witness_end(&job->witness); /* before its number is reused */
         if (pid != job->pid || job->has_ended)
             continue;
         if (WIFSTOPPED(status))
@@ -194,7 +198,11 @@ int lock_job_start(struct lock_job *job, const char *const *command)
                                     .has_own_group = true,
                                     .terminal = job->has_terminal ? job->terminal : 0};
 
-    return program_start(&program, &job->pid);
+    int errnum = program_start(&program, &job->pid);
+
+    if (errnum == 0 && job->has_terminal)
+        interrupt_witness_start(&job->witness, job->pid);
+    return errnum;
 }
 
 bool lock_job_is_over(const struct lock_job *job)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "base/check.h"
+#include "cli/lock/interrupt_witness.h"
 
 #include <signal.h>
 #include <stdbool.h>
@@ -22,6 +23,8 @@ struct lock_job {
     int end_signal;    /* the last one that the whole job got, or 0 */
     bool has_ended;    /* the command itself */
     int status;        /* then, as waitpid gives it */
+    bool died_of_ctrl_c; /* which only its own process group got */
+    struct interrupt_witness witness;
     sigset_t mask_before;
 };
 

@@ -35,7 +35,7 @@ static void add_user(struct buf *body, const char *name, const char *password, b
  * long. */
 static char *ask_new_password(struct session *s, struct fail *f)
 {
-    char *password = password_ask("New password: ", &f->text);
+    char *password = password_ask("New password: ", session_is_etcdctl(s), &f->text);
 
     session_start_clock(s);
     return password;

@@ -14,6 +14,7 @@
 #include "client/common/fetch_tree.h"
 #include "client/common/key_request.h"
 #include "client/common/print.h"
+#include "client/program/program.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -376,6 +377,15 @@ static void warn_of_timeout(const struct session *s)
                 option);
 }
 
+/* For a single watch, status 0 means a change, so a typed Ctrl-C must not return it. Scripts that
+ * send SIGINT themselves expect 0, as from etcdctl. */
+static void on_interrupt(int sig, siginfo_t *info, CP_UNUSED void *context)
+{
+    if (info->si_code == SI_KERNEL)
+        program_die_of(sig);
+    _exit(EXIT_FINE);
+}
+
 enum exit_status watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w = {.recursive = opts_flag(o, "recursive"),
@@ -397,7 +407,11 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
     enum exit_status status = key_begin(s, o, &w.key);
 
     client_stop_clock(&s->client);
-    session_end_at_interrupt();
+    if (w.forever || session_is_etcdctl(s))
+        session_end_at_interrupt();
+    else
+        sigaction(SIGINT, &(struct sigaction){.sa_sigaction = on_interrupt, .sa_flags = SA_SIGINFO},
+                  NULL);
     if (status == EXIT_FINE) {
         http_end_with_reader(s->client.http);
         check = directory_check_start(s, &w);

@@ -50,17 +50,31 @@ bool client_has_time(const struct client *c)
     return clock_mono_ns(&clock_system) < client_deadline_ns(c);
 }
 
+/* Typing does not count against the time limits. */
+static char *ask_for_password(struct client *c, struct buf *why)
+{
+    uint64_t start_ns = clock_mono_ns(&clock_system);
+    char *password = password_ask_person(why);
+    uint64_t typing_ns = clock_mono_ns(&clock_system) - start_ns;
+
+    c->asks_if_refused = c->owes_prompt_line = false;
+    c->deadline_ns += typing_ns;
+    if (c->limit_ns > 0)
+        c->limit_ns += typing_ns;
+    return password;
+}
+
 bool client_reload_password(struct client *c)
 {
     struct buf why = {0};
     struct stat file;
+    char *password = NULL;
 
-    /* A pipe can be read only once. */
-    if (c->password_file == NULL || stat(c->password_file, &file) != 0 || !S_ISREG(file.st_mode))
-        return false;
-
-    char *password = password_read(c->password_file, &why);
-
+    if (c->asks_if_refused)
+        password = ask_for_password(c, &why);
+    else if (c->password_file != NULL && stat(c->password_file, &file) == 0 &&
+             S_ISREG(file.st_mode)) /* a pipe can be read only once */
+        password = password_read(c->password_file, &why);
     buf_fini(&why);
     if (password == NULL)
         return false;
@@ -282,6 +296,12 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
         rc = follow(c, to, r, out, f);
     if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))
         rc = follow(c, to, r, out, f);
+    /* Anybody may list the members, so that does not show whether a password is needed. */
+    if (rc == 0 && c->owes_prompt_line && out->status < 500 &&
+        !span_eq(r->path, SPAN("/v2/members"))) {
+        puts(PASSWORD_PROMPT);
+        c->owes_prompt_line = false;
+    }
     if (fail_remedy(f) == REMEDY_MEMBER && client_check_cluster(c, to->text, out, f) != 0)
         return ERR_NET;
     return rc != 0 ? rc : refusal_of_member(to->text, out, f);

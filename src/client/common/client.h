@@ -31,6 +31,8 @@ struct client {
     bool lacks_api;            /* the endpoint has lacked a route that every v2 server has */
     char *user, *password;     /* or NULL */
     const char *password_file; /* where the password is from; or NULL */
+    bool asks_if_refused;      /* the password is empty, because standard input held the data */
+    bool owes_prompt_line;     /* unless it asks: scripts cut that line off the output */
     struct buf lacks;          /* the right that the last request lacked, if the server has said */
     const char *advice;        /* about the failure of the last request; or NULL */
     struct command_start command_start;
@@ -72,8 +74,8 @@ uint64_t client_deadline_ns(const struct client *c);
 /* Whether a request can still be made before the clock or the limit ends it. */
 bool client_has_time(const struct client *c);
 
-/* Reads the password file again, as a refused request does by itself. Returns whether the password
- * has changed. It stays if there is no such file, or none that can be used. */
+/* Reads the password file again, or asks once for `asks_if_refused`. A refused request does this by
+ * itself. Returns whether the password has changed. It stays if no other one can be had. */
 bool client_reload_password(struct client *c);
 
 /* 0 with OUT filled (any status but 5xx), or ERR_NET with F set (cleared first). What is no GET is

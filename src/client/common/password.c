@@ -8,23 +8,25 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <termios.h>
 #include <unistd.h>
 
-#define STATUS_INTERRUPTED 255
-#define CTRL_C             3
+#define STATUS_INTERRUPTED         130
+#define STATUS_INTERRUPTED_ETCDCTL 255
+#define CTRL_C                     3
 
 /* Byte by byte: what stands behind the line is not ours to take. False when Ctrl-C came, on a
  * terminal. */
-static bool read_line(struct buf *line, bool terminal)
+static bool read_line(int in, struct buf *line, bool terminal)
 {
     char c;
 
     while (line->len <= PASSWORD_INPUT_BYTES) {
-        ssize_t n = read(STDIN_FILENO, &c, 1);
+        ssize_t n = read(in, &c, 1);
 
         if (n < 0 && errno == EINTR)
             continue;
@@ -39,34 +41,53 @@ static bool read_line(struct buf *line, bool terminal)
 
 /* No echo, and Ctrl-C as a byte that ends the line, so that we put the terminal right before we go.
  */
-static void silence(const struct termios *before)
+static void silence(int terminal, const struct termios *before)
 {
     struct termios quiet = *before;
 
     quiet.c_lflag &= ~(tcflag_t)(ECHO | ISIG);
     quiet.c_cc[VEOL] = CTRL_C;
-    tcsetattr(STDIN_FILENO, TCSAFLUSH, &quiet);
+    tcsetattr(terminal, TCSAFLUSH, &quiet);
 }
 
-char *password_ask(const char *prompt, struct buf *why)
+static bool is_foreground_of(int terminal)
+{
+    return tcgetpgrp(terminal) == getpgrp();
+}
+
+/* Does what the terminal would have done at Ctrl-C, so that a calling script stops too. */
+CP_NORETURN static void interrupt(int terminal)
+{
+    sigset_t none;
+
+    sigemptyset(&none);
+    signal(SIGINT, SIG_DFL);
+    pthread_sigmask(SIG_SETMASK, &none, NULL);
+    (void)kill(is_foreground_of(terminal) ? 0 : getpid(), SIGINT);
+    _exit(STATUS_INTERRUPTED); /* process 1 of a container survives its own signal */
+}
+
+static char *ask(int in, FILE *out, const char *prompt, bool as_etcdctl, struct buf *why)
 {
     struct termios before;
     struct buf line = {0};
-    bool terminal = tcgetattr(STDIN_FILENO, &before) == 0;
+    bool terminal = tcgetattr(in, &before) == 0;
 
     if (terminal)
-        silence(&before);
-    fputs(prompt, stdout);
-    fflush(stdout);
+        silence(in, &before);
+    fputs(prompt, out);
+    fflush(out);
 
-    bool whole = read_line(&line, terminal);
+    bool whole = read_line(in, &line, terminal);
 
     if (terminal)
-        tcsetattr(STDIN_FILENO, TCSAFLUSH, &before);
+        tcsetattr(in, TCSAFLUSH, &before);
+    if (!whole && as_etcdctl)
+        _exit(STATUS_INTERRUPTED_ETCDCTL);
     if (!whole)
-        _exit(STATUS_INTERRUPTED);
-    fputs("\n", stdout);
-    fflush(stdout);
+        interrupt(in);
+    fputs("\n", out);
+    fflush(out);
     if (line.len > PASSWORD_INPUT_BYTES) {
         buf_printf(why, "the password on standard input is longer than %d bytes",
                    PASSWORD_INPUT_BYTES);
@@ -77,6 +98,36 @@ char *password_ask(const char *prompt, struct buf *why)
         line.len--;
     buf_char(&line, '\0');
     return line.ptr;
+}
+
+char *password_ask(const char *prompt, bool as_etcdctl, struct buf *why)
+{
+    bool is_typed = !as_etcdctl && tcgetpgrp(STDIN_FILENO) >= 0;
+    FILE *terminal = is_typed ? fopen("/dev/tty", "r+e") : NULL;
+    char *password =
+        ask(STDIN_FILENO, terminal != NULL ? terminal : stdout, prompt, as_etcdctl, why);
+
+    if (terminal != NULL)
+        fclose(terminal);
+    return password;
+}
+
+bool password_has_person(void)
+{
+    return is_foreground_of(STDERR_FILENO);
+}
+
+char *password_ask_person(struct buf *why)
+{
+    FILE *terminal = password_has_person() ? fopen("/dev/tty", "r+e") : NULL;
+
+    if (terminal == NULL)
+        return NULL;
+
+    char *password = ask(fileno(terminal), terminal, PASSWORD_PROMPT, false, why);
+
+    fclose(terminal);
+    return password;
 }
 
 char *password_read(const char *path, struct buf *why)

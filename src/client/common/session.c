@@ -154,10 +154,17 @@ static int read_credentials(struct session *s, struct buf *why)
     if (colon != NULL) {
         s->client.user[colon - text] = '\0';
         s->client.password = mem_strdup(colon + 1);
+    } else if (file[0] != '\0') {
+        s->client.password_file = file;
+        s->client.password = password_read(file, why);
+    } else if (s->input == SESSION_INPUT_DATA && password_has_person()) {
+        /* Asking now would hang a script that works with an open server. */
+        s->client.password = mem_strdup("");
+        s->client.asks_if_refused = true;
+        s->client.owes_prompt_line = !isatty(STDOUT_FILENO);
     } else {
-        s->client.password_file = file[0] != '\0' ? file : NULL;
-        s->client.password =
-            file[0] != '\0' ? password_read(file, why) : password_ask("Password: ", why);
+        s->client.password = password_ask(PASSWORD_PROMPT, session_is_etcdctl(s), why);
+        s->input = SESSION_INPUT_PASSWORD;
     }
     return s->client.password != NULL ? 0 : ERR_USAGE;
 }
@@ -505,11 +512,21 @@ void session_point_to_help(const struct session *s)
             s->group[0] != '\0' ? " " : "", s->command, s->command[0] != '\0' ? " " : "");
 }
 
-void session_prompt_for_input(const struct session *s, const char *what)
+void session_prompt_for_input(struct session *s, const char *what)
 {
-    if (!session_is_etcdctl(s) && isatty(STDIN_FILENO))
+    if (session_is_etcdctl(s))
+        return;
+    if (isatty(STDIN_FILENO)) {
         fprintf(stderr,
                 "Reading %s from the terminal. End it with Ctrl-D, or cancel with Ctrl-C.\n", what);
+        return;
+    }
+    if (s->input == SESSION_INPUT_PASSWORD && password_has_person())
+        fprintf(stderr,
+                "Warning: the first line of standard input is taken as the password, and only the "
+                "rest as %s. To use all of it, add --password-file FILE.\n",
+                what);
+    s->input = SESSION_INPUT_DATA;
 }
 
 static void on_interrupt(int sig CP_UNUSED)

@@ -25,6 +25,11 @@ struct session {
     const char *usage;           /* the usage line of that command, with its newline */
     struct opts *global;         /* of commands_options */
     const char *output;          /* --output */
+    enum session_input {
+        SESSION_INPUT_UNREAD,
+        SESSION_INPUT_PASSWORD, /* its first line was the password */
+        SESSION_INPUT_DATA,     /* it has been read to its end */
+    } input;                    /* standard input, if that is no terminal */
     struct client client;
 };
 
@@ -89,5 +94,6 @@ void session_point_to_help(const struct session *s);
 void session_end_at_interrupt(void);
 
 /* Call this before standard input is read to its end. On a terminal it says that the command waits
- * for WHAT, such as "the value", because silence looks like a server that hangs. */
-void session_prompt_for_input(const struct session *s, const char *what);
+ * for WHAT, such as "the value", because silence looks like a server that hangs. Otherwise it notes
+ * that no password can come from there any more, or warns that one has. */
+void session_prompt_for_input(struct session *s, const char *what);

@@ -296,6 +296,8 @@ static enum exit_status push_with_retries(struct push *p)
 
 static enum exit_status push_source(struct push *p)
 {
+    if (strcmp(p->source.path, "-") == 0)
+        session_prompt_for_input(p->session, "the source");
     if (!source_tree_read(&p->wanted, &p->source, &p->fail.text))
         return report_failure(p, EXIT_ARGUMENTS);
     if (p->source.selection == READ_PATH_TRACKED && !opts_get(p->options, "message")->set) {

@@ -132,8 +132,8 @@ static int check_use(const struct local_inputs *local, const struct recipe *reci
     return 0;
 }
 
-int local_inputs_read(const struct opts *o, const struct recipe *recipe, struct local_inputs *out,
-                      struct err *e)
+int local_inputs_read(struct session *s, const struct opts *o, const struct recipe *recipe,
+                      struct local_inputs *out, struct err *e)
 {
     const struct opt_value *words = opts_get(o, "from");
     struct read_path how = {.allows_empty = true};
@@ -145,6 +145,8 @@ int local_inputs_read(const struct opts *o, const struct recipe *recipe, struct 
         struct local_source *source = &out->sources[out->count];
 
         rc = split_word(words->items[out->count++], source, e);
+        if (rc == 0 && span_eq(buf_as_span(&source->path), SPAN("-")))
+            session_prompt_for_input(s, "the source");
         if (rc == 0)
             rc = read_source(source, how, recipe->decrypt != NULL, e);
         for (const struct local_source *other = out->sources; rc == 0 && other < source; other++) {

@@ -1,6 +1,7 @@
 /* render --from: the inputs as they would be after `push --delete` of each path. */
 #pragma once
 
+#include "client/common/session.h"
 #include "deliver/checkout/source_tree.h"
 #include "deliver/inputs/inputs.h"
 #include "deliver/templates/recipe.h"
@@ -24,8 +25,8 @@ enum local_inputs_side {
 
 /* Reads each --from, and prints its warnings. Refuses one that `recipe` has no use for. `out` is
  * zeroed, and borrows from `o`. Finish it in any case. */
-int local_inputs_read(const struct opts *o, const struct recipe *recipe, struct local_inputs *out,
-                      struct err *e) CP_MUST_CHECK;
+int local_inputs_read(struct session *s, const struct opts *o, const struct recipe *recipe,
+                      struct local_inputs *out, struct err *e) CP_MUST_CHECK;
 void local_inputs_fini(struct local_inputs *local);
 
 /* Whether the paths say what is at `key`, so that no server need be asked. */

@@ -43,8 +43,7 @@ static int check_options(const struct opts *o, struct err *e)
     return 0;
 }
 
-static int read_options(struct job *job, const struct session *s, const struct opts *line,
-                        struct err *e)
+static int read_options(struct job *job, struct session *s, const struct opts *line, struct err *e)
 {
     size_t keys = opts_get(line, "config-file")->set ? 0 : 1;
     const char *out = line->args_count > keys ? line->args[keys] : NULL;
@@ -70,7 +69,7 @@ static int read_options(struct job *job, const struct session *s, const struct o
     if (delivery_settings_read(o, out, job->recipe.decrypt != NULL, &job->output, e) != 0 ||
         (out != NULL && render_output_check_path(out, e) != 0))
         return ERR_USAGE;
-    return local_inputs_read(o, &job->recipe, &job->local, e);
+    return local_inputs_read(s, o, &job->recipe, &job->local, e);
 }
 
 /* ---- inputs ---- */
