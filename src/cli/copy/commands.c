@@ -6,6 +6,7 @@
     {.name = "replace",                                                                            \
      .kind = OPT_BOOL,                                                                             \
      .text = "if <target> exists, delete it and all that is in it, in the same step"}
+#define DRY_RUN {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"}
 
 static const struct opt_def cp_defs[] = {
     {.name = "recursive",
@@ -13,8 +14,9 @@ static const struct opt_def cp_defs[] = {
      .kind = OPT_BOOL,
      .text = "copy a directory with everything in it"},
     REPLACE,
+    DRY_RUN,
 };
-static const struct opt_def mv_defs[] = {REPLACE};
+static const struct opt_def mv_defs[] = {REPLACE, DRY_RUN};
 
 const struct ctl_command copy_commands[] = {
     {"cp", "copy a key or a directory, in one step", "<source> <target>",
@@ -42,7 +44,7 @@ static const struct opt_def import_defs[] = {
     {.name = "delete",
      .kind = OPT_BOOL,
      .text = "in the exported directories, also delete keys that are not in the input"},
-    {.name = "dry-run", .kind = OPT_BOOL, .text = "show the changes, and write nothing"},
+    DRY_RUN,
 };
 
 const struct ctl_command export_commands[] = {

@@ -9,6 +9,7 @@
 #include "base/shell_word.h"
 #include "cli/copy/commands.h"
 #include "cli/copy/copy_plan.h"
+#include "cli/copy/copy_preview.h"
 #include "client/common/backoff.h"
 #include "client/common/fence.h"
 #include "client/common/history_rules.h"
@@ -29,6 +30,7 @@ struct copy {
     struct buf source, target; /* the texts of `order` */
     struct copy_order order;
     struct copy_state state;
+    bool is_dry_run;
 
     /* Of the last attempt. */
     struct copy_plan plan;
@@ -117,6 +119,16 @@ static int read_history_rules(struct copy *c, struct buf *key)
     return rc == -ENOTSUP ? 0 : rc;
 }
 
+static int read_target(struct copy *c)
+{
+    int rc =
+        fetch_tree_exact(&c->session->client, c->order.target, NULL, &c->state.target, &c->fail);
+
+    if (c->is_dry_run && c->fail.code == V2_NOT_DIR) /* otherwise the transaction refuses it */
+        return rc;
+    return fail_is_missing(&c->fail) ? 0 : rc;
+}
+
 /* Reads what all attempts share. So only the target that was there at first is ever replaced. */
 static int prepare(struct copy *c)
 {
@@ -124,10 +136,7 @@ static int prepare(struct copy *c)
 
     if (rc == 0 && c->order.moves)
         rc = read_history_rules(c, &c->source);
-    if (rc != 0 || !c->order.replaces)
-        return rc;
-    rc = fetch_tree_exact(&c->session->client, c->order.target, NULL, &c->state.target, &c->fail);
-    return fail_is_missing(&c->fail) ? 0 : rc;
+    return rc == 0 && c->order.replaces ? read_target(c) : rc;
 }
 
 /* A lease that begins after the trees were read changes them, so the transaction fails. */
@@ -257,6 +266,19 @@ static int send_plan(struct copy *c)
     return ERR_NET;
 }
 
+/* Without --replace, only the transaction would notice that the target exists or lies below a
+ * value, so a dry run has to read it. */
+static int show_plan(struct copy *c)
+{
+    int rc = c->order.replaces ? 0 : read_target(c);
+
+    if (!c->order.replaces && c->state.target.count > 0)
+        return refuse_existing_target(c);
+    if (rc == 0)
+        copy_preview_print(&c->plan, &c->order, &c->state, session_wants_json(c->session));
+    return rc;
+}
+
 /* Returns -EAGAIN if the source has changed meanwhile, and ERR_USAGE if it cannot be copied. */
 static int attempt(struct copy *c)
 {
@@ -269,7 +291,9 @@ static int attempt(struct copy *c)
         return rc;
     if (key_path_is_below(c->order.source, c->order.target))
         return refuse_existing_target(c);
-    return copy_plan_make(&c->plan, &c->order, &c->state, &c->fail) ? send_plan(c) : ERR_USAGE;
+    if (!copy_plan_make(&c->plan, &c->order, &c->state, &c->fail))
+        return ERR_USAGE;
+    return c->is_dry_run ? show_plan(c) : send_plan(c);
 }
 
 static int attempt_until_quiet(struct copy *c)
@@ -315,7 +339,7 @@ static enum exit_status carry_out(struct copy *c)
     if (rc == 0)
         rc = attempt_until_quiet(c);
     if (rc == 0) {
-        if (session_wants_json(c->session))
+        if (session_wants_json(c->session) && !c->is_dry_run)
             print_result(c);
         return EXIT_FINE;
     }
@@ -336,7 +360,8 @@ static enum exit_status run(struct session *s, const struct opts *o, bool moves)
                                .takes_directory = moves || opts_flag(o, "recursive"),
                                .replaces = opts_flag(o, "replace"),
                                .command_start = &s->client.command_start},
-                     .state.history_rules = json_array()};
+                     .state.history_rules = json_array(),
+                     .is_dry_run = opts_flag(o, "dry-run")};
     enum exit_status status =
         read_names(&c, o) ? carry_out(&c) : transaction_fail(&c.fail, EXIT_ARGUMENTS, NULL);
 

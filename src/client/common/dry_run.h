@@ -1,4 +1,4 @@
-/* --dry-run: shows the changes that push or import would make. */
+/* --dry-run: shows the changes that push, import, cp or mv would make. */
 #pragma once
 
 #include "base/span.h"

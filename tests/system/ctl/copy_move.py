@@ -45,6 +45,13 @@ def refusal(m, *words, status=1, **how):
     return done.stderr
 
 
+def preview(m, *words):
+    index = m.index()
+    done = m.ctl(*words, "--dry-run")
+    assert done.stderr == "" and m.index() == index, done
+    return re.sub(r"\d+s\b", "Ns", done.stdout).splitlines()
+
+
 def test_moves_beside_writers_and_a_crash():
     """On three members, whose leader is killed. Each read sees one whole tree with all acknowledged writes."""
     names, acknowledged = ["/top/a", "/top/b"], []
@@ -112,6 +119,8 @@ def test_limits():
         assert "has 4096 keys, and one transaction has room for 4095" in refusal(m, "mv", "/a", "/c")
         m.ask("DELETE", "/v2/keys/a/k0")
         assert "room for 4094" in refusal(m, "mv", "--replace", "/a", "/b")
+        assert "room for 4094" in refusal(m, "mv", "--dry-run", "--replace", "/a", "/b")
+        assert preview(m, "cp", "-r", "--replace", "/a", "/b") == ["- /b/k0"]
         m.ctl("mv", "/a", "/c")
         assert m.get("/c/k4095") == "v" and tree(m, "/a") is None
         assert m.ask("PUT", "/v2/keys/it's/_large?raw", b"\xff" * (8 << 20)).status == 201
@@ -174,7 +183,9 @@ def test_names():
                 ("mv /a /empty", 4, "105: Key already exists (/empty)"), ("cp -r /a /value", 4, "that is free\n"),
                 ("cp /value /a", 4, "such as /a/value\n"), ("mv /a/b/x /a", 4, "such as /a/x\n"),
                 ("mv /none /b", 4, "100: Key not found (/none)"), ("mv /a /value/b", 4, "104: "), ("mv --replace /a /value/b", 4, "104: ")):
-            assert text in refusal(m, *words.split(" "), status=status), words
+            command, *rest = words.split(" ")
+            for options in [], ["--dry-run"]:
+                assert text in refusal(m, command, *options, *rest, status=status), words
         for words in "mv /a", "mv /a /value /empty", "cp -r -f /a /b", "-o extended mv /a /b":
             m.ctl(*words.split(), status=1)
         assert m.get("/a/b/x") == "x"
@@ -193,6 +204,30 @@ def test_replace():
         with relay(m, lambda send: (m.put("/value/late"), send())[1]) as through:
             assert "/value has changed" in m.ctl(*through, "mv", "--replace", "/live", "/value", status=4).stderr
         assert m.get("/value/late") == m.get("/live") == "x"
+
+
+def test_a_dry_run_shows_what_differs():
+    old = {"_hidden/x": "1", "a/same": "1", "a-b": "1", "grows": "1", "port": "80", "shrinks/x": "1", "stays": "1&ttl=9000",
+           "%80": "1", "%C3%A9": "1", "%C3%BC": "1", "bytes": "%FE", "fades/x": "1"}
+    new = {"a/same": "1", "a/z": "2&ttl=9000", "a-b": "1", "grows/x": "2", "port": "81", "shrinks": "2", "stays": "1", "%C3%A9": "1",
+           "bytes": "%FF", "fades/x": "1"}
+    with Member() as m:
+        for words in "--ttl 9000 /live/fades", "/live/empty", "/staging/spare":
+            m.ctl("mkdir", *words.split())
+        for top, values in ("/live/", old), ("/staging/", new):
+            for key, value in values.items():
+                m.put(top + key, value)
+        same_ttl = [{"action": "set", "key": top + "/brief", "value": "1", "ttl": 9000} for top in ("/live", "/staging")]
+        assert m.ask("POST", "/v2/txn", {"then": same_ttl}).status == 200
+        lines = ["- /live/_hidden/x", '+ /live/a/z "2" (TTL Ns)', "~ /live/bytes (1 byte) -> (1 byte)", "- /live/empty",
+                 "~ /live/fades (TTL Ns -> none)", "- /live/grows", '+ /live/grows/x "2"', '~ /live/port "80" -> "81"', '+ /live/shrinks "2"',
+                 "- /live/shrinks/x", "+ /live/spare", '~ /live/stays "1" (TTL Ns -> none)', "- /live/\ufffd", "- /live/ü"]
+        assert preview(m, "cp", "-r", "--replace", "/staging", "/live") == lines
+        assert preview(m, "mv", "--replace", "/staging", "/live") == [*lines, "- /staging"]
+        assert preview(m, "mv", "/staging/grows", "/new/name") == ['+ /new/name/x "2"', "- /staging/grows"]
+        assert preview(m, "cp", "--replace", "/staging/a-b", "/live/a-b") == []
+        assert json.loads(*preview(m, "-o", "json", "mv", "--replace", "/staging/port", "/live/port")) == {"written": 1, "changes": [
+            {"action": "update", "key": "/live/port", "value": "81", "prevValue": "80"}, {"action": "delete", "key": "/staging/port"}]}
 
 
 def test_one_value_replaces_another_without_a_delete():
@@ -303,6 +338,7 @@ def test_accounts_tls_and_proxy():
         for user in "reader:readerpw", "partial:partialpw", "ci:wrong":
             assert "110: " in refusal(m, *through, user, "mv", "/a", "/b", status=4)
         p.ctl(*through, "reader:readerpw", "cp", "-r", "/a", "/b")
+        assert preview(m, *through, "reader:readerpw", "mv", "--replace", "/a", "/b") == ["- /a"]
         p.ctl(*through, "ci:cipw", "mv", "--replace", "/a", "/b")
         p.ctl(*through, "ci:cipw", "mv", "/motd", "/news")
         assert (tree(m, "/b"), tree(m, "/a"), m.ask("GET", "/v2/keys/news?raw").body) == (wanted, None, b"\xff")
@@ -313,8 +349,10 @@ def test_a_target_that_the_user_may_not_read():
         m.put("/a/x")
         m.enable_accounts(ann=(["/a", "/a/*", "/b/*"], ["/b", "/b/*"]))  # the least that the condition of the transaction needs
         words = ["-u", "ann:annpw", "cp", "-r", "/a", "/b"]
+        assert preview(m, *words) == ['+ /b/x "x"']
         m.ctl(*words)
-        assert refusal(m, *words, status=4).endswith("such as /b/a\n")
+        for options in [], ["--dry-run"]:
+            assert refusal(m, *words, *options, status=4).endswith("such as /b/a\n")
 
 
 def test_other_servers_are_refused():
@@ -329,7 +367,7 @@ def test_other_servers_are_refused():
         raise Skipped("no etcd")
     with Etcd() as etcd:
         etcd.put("/a/x")
-        for words in "mv /a /b", "cp /a/x /b", "cp --replace /a/x /b":
+        for words in "mv /a /b", "cp /a/x /b", "cp --replace /a/x /b", "mv --dry-run /a /b":
             assert "it is etcd" in refusal(etcd, *words.split(), status=4)
 
 
