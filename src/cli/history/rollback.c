@@ -7,6 +7,7 @@
 #include "cli/history/request.h"
 #include "client/common/fence.h"
 #include "client/common/message.h"
+#include "client/common/preview.h"
 #include "client/common/print.h"
 #include "client/common/when.h"
 
@@ -210,6 +211,46 @@ static void show(const struct session *s, const struct opts *o, const json_t *re
         fprintf(stderr, "Left alone because of a ttl or a lease: %" PRIu64 "\n", skipped);
 }
 
+/* The advice names the move's `last` index, because --at refuses one inside a transaction. The old
+ * name cannot be taken from the message, whose names may hold spaces or be cut. */
+static void print_move_warning(const struct rollback *r, struct span message, uint64_t last)
+{
+    struct buf text = {0};
+    char words[48];
+
+    buf_lit(&text, "Warning: this undoes only half of a move (");
+    preview_text(&text, message);
+    buf_printf(&text,
+               "). It does not bring the keys back to their old name.\n"
+               "To restore the old name, roll it back too, with --change %" PRIu64 ".\n"
+               "If it has no key history, this prints the keys: ",
+               last);
+    snprintf(words, sizeof(words), "export --hidden --at %" PRIu64, last);
+    advised_command_add(&text, &r->session->client.command_start, words, span_of(r->key));
+    fputs(buf_cstr(&text), stderr);
+    buf_fini(&text);
+}
+
+/* A move deletes its source last. So if it goes on after the change `undone`, its source lies
+ * outside the key. A failure of this request is not reported, because the rollback has succeeded.
+ */
+static void warn_of_half_a_move(struct rollback *r, uint64_t undone)
+{
+    struct key_request request = {.method = "GET", .key = r->key};
+
+    buf_printf(&request.query, "before=%" PRIu64 "&hidden&keys&limit=1", undone + 1);
+    r->session->client.is_patient = false;
+    fflush(stdout); /* the result must not wait for this request */
+
+    json_t *response = history_ask(r->session, &request, &r->fail);
+    const json_t *change = json_array_get(json_object_get(response, "changes"), 0);
+    struct span message = node_text(change, "message");
+
+    if (span_starts(message, SPAN("mv /")) && node_number(change, "last") > undone)
+        print_move_warning(r, message, node_number(change, "last"));
+    json_decref(response);
+}
+
 static enum exit_status check_fence(void)
 {
     json_t *conditions = json_array();
@@ -279,6 +320,8 @@ static enum exit_status roll_back(struct rollback *r, const struct opts *o)
     if (response == NULL)
         return fail(r);
     show(r->session, o, response);
+    if (r->to.len == 0)
+        warn_of_half_a_move(r, node_number(response, "undone"));
     json_decref(response);
     return EXIT_FINE;
 }

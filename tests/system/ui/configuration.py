@@ -94,6 +94,20 @@ def test_directories_are_made_and_paths_found():
             page.wait(NAMES + " === 'app/,db/,host db1'")
 
 
+def test_undoing_half_a_move_warns():
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/c").status == 201
+        put(server, "/c/a/_x", "1")
+        server.ctl("mv", "/c/a", "/c/b")
+        for key, button, warns in ("/c", "undo", False), ("/c/a", "undo", False), ("/c/b", "restore", False), ("/c/b", "undo", True):
+            with Tab(server, "#" + key) as page:
+                page.click("button." + button)
+                question = page.wait("document.querySelector('dialog')?.textContent")
+                assert ("only half of a move (mv /c/a /c/b)" in question) == warns, (key, button)
+                look_at(page, "half-a-move")
+        assert "undo the change at index %d there too" % server.index() in question
+
+
 def test_a_mistake_is_restored():
     with Member() as server:
         put(server, "/app/conf", "a\nport 80\nb\nc\n")

@@ -36,6 +36,14 @@ const origin = (change, index) => [`index ${index}`, new Date(change.time).toLoc
 const drawEffect = change => el('div.change', summary(change), differences(change));
 const readChanges = (key, before, limit) => json(`${historyOf(key)}?hidden&limit=${limit}&before=${before}`, {quiet: true});
 
+/* A move deletes its source last. So if it goes on after the change UNDONE, its source lies outside KEY. */
+async function moveWarning(key, undone) {
+	const page = await json(`${historyOf(key)}?hidden&keys&limit=1&before=${undone + 1}`, {quiet: true}).catch(() => null);
+	const {message, last} = page?.changes[0] ?? {};
+	return message?.startsWith('mv /') && last > undone &&
+		`This undoes only half of a move (${message}). It does not bring the keys back to their old name. To restore that name, undo the change at index ${last} there too.`;
+}
+
 /* Shows what the rollback of KEY with QUERY would change. The write fails if the key changes after that. */
 async function rollBack(key, query, question, verb) {
 	const path = `${historyOf(key)}?${query}`, plan = await json(`${path}&dryRun`, {method: 'POST', isDryRun: true});
@@ -52,6 +60,7 @@ async function rollBack(key, query, question, verb) {
 	};
 	await ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
 		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
+		el('p.ttl', plan.undone && await moveWarning(key, plan.undone)),
 		el('div.plan', ...shown.map(drawEffect)),
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', plan.skipped > 0 && `Left alone because of a TTL or a lease: ${plan.skipped}`),
