@@ -42,6 +42,34 @@ def test_a_file_fills_the_window_from_its_top():
                 look_at(page, "conflict")
 
 
+def test_the_line_end_of_a_single_line_is_marked():
+    def shows(selector, *texts):
+        page.wait("[...document.querySelectorAll(%r)].map(e => e.textContent).join() === %r" % (selector, ",".join(texts)))
+
+    with Member() as server:
+        for name, value in {"blank": "\n", "crlf": "a\r\n", "file": "a\nb\n", "host": "db2", "plain": "a"}.items():
+            put(server, "/app/" + name, value)
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        with Tab(server, "#/app/host") as page:
+            page.click("button.edit")
+            page.wait("document.activeElement === " + TEXT)
+            page.press("Enter")
+            page.click("button.main")
+            shows("pre.value", "db2↵")
+            assert server.get("/app/host") == "db2\n"
+            shows(".diff > *", "- db2", "+ db2↵")
+            shows(".row:not(.dir) .preview", "↵", "a↵", "a b ", "db2↵", "a")
+            look_at(page, "line-end")
+            go(page, "/app")
+            shows(".values td + td", "↵", "a↵", "a\nb", "db2↵", "a")
+            go(page, "/app/file")
+            shows("pre.value", "a\nb\n")
+            page.click("button.edit")
+            put(server, "/app/file", "theirs\n")
+            page.click(".editor button.main")
+            shows(".sides pre", "theirs↵")
+
+
 def test_the_front_page_shows_no_values():
     with Member() as server:
         assert server.ask("PUT", "/v2/history/").status == 201

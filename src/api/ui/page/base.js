@@ -16,6 +16,12 @@ export function el(kind, properties, ...children) {
 
 export const linkTo = (key, text = key) => el('a', {href: `#${encodeURI(key)}`}, text);
 
+/* A file ends with a line end. After a single line, one is often a slip of the Enter key, which would be invisible. */
+export const isLineWithEnd = value => /^[^\n]*\n$/.test(value);
+/* The children that show TEXT, with a mark in place of the line end if IS_MARKED. */
+export const markLineEnd = (text, isMarked = isLineWithEnd(text)) =>
+	(isMarked ? [text.replace(/\r?\n$/, ''), el('span.line-end', {title: 'The value ends with a line end'}, '↵')] : [text]);
+
 /* A part of the panel whose refresh() calls READ. If that has another result than before, DRAW makes a list of elements of it, or false. */
 export function refreshedSection(read, draw) {
 	const section = el('section.refreshed');

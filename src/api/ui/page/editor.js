@@ -1,5 +1,5 @@
 /* The editor of a value. It never overwrites a change that the user has not seen. */
-import {WAITING, address, ask, el, isSame, json, readValue} from './base.js';
+import {WAITING, address, ask, el, isSame, json, markLineEnd, readValue} from './base.js';
 import {jsonWarning} from './json_text.js';
 import {pullersSection} from './rollout.js';
 import {find, readFacts, receive, secondsLeft} from './tree.js';
@@ -95,7 +95,7 @@ export function newEditor(key, seen, close) {
 	function compare(now) {
 		const [done, effect] = now ? ['changed', 'replaces the value on the server'] : ['deleted', 'creates it again'];
 		notice.textContent = `${seen ? `Somebody ${done} this key while you were editing` : 'This key already exists'}. Saving now ${effect}.`;
-		theirs.textContent = now?.value;
+		theirs.replaceChildren(...markLineEnd(now?.value ?? ''));
 		element.classList.toggle('conflict', now);
 		seen = now;
 	}

@@ -1,5 +1,5 @@
 /* The changes of a key or directory, and the way back. */
-import {address, ask, count, duration, el, json, refreshedSection, size, withRetry} from './base.js';
+import {address, ask, count, duration, el, isLineWithEnd, json, markLineEnd, refreshedSection, size, withRetry} from './base.js';
 import {lineDiff} from './line_diff.js';
 import {mayWriteInside, rights} from './rights.js';
 import {isRemoval, isWithin} from './tree.js';
@@ -16,7 +16,8 @@ const historyOf = key => address(key, 'history');
 function differences({node, prevNode}) {
 	if ([node.value, prevNode?.value].some(value => value?.includes('\ufffd'))) return el('p.hint', 'binary value');
 	const lines = lineDiff(prevNode?.value, node.value);
-	const show = ([sign, line]) => el(sign === '+' ? 'ins' : 'del', `${sign} ${line.slice(0, LINE_LENGTH)}`, line.length > LINE_LENGTH && '…');
+	const show = ([sign, line]) => el(sign === '+' ? 'ins' : 'del', `${sign} `,
+		...markLineEnd(line.length > LINE_LENGTH ? `${line.slice(0, LINE_LENGTH)}…` : line, isLineWithEnd((sign === '+' ? node : prevNode).value)));
 	return lines.length > 0 && el('div.diff', ...lines.slice(0, LINES_MAX).map(show),
 		lines.length > LINES_MAX && el('span.hint', `and ${count(lines.length - LINES_MAX, 'more line')}`));
 }

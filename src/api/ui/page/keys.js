@@ -1,5 +1,5 @@
 /* The keys: a tree of all, and a panel with one or its editor. */
-import {byId, count, el, ifMissing, pause, session} from './base.js';
+import {byId, count, el, ifMissing, isLineWithEnd, pause, session} from './base.js';
 import {newEditor} from './editor.js';
 import {describe, expiry} from './panel.js';
 import {rights} from './rights.js';
@@ -96,7 +96,8 @@ function drawNode({node, level, isOpen, position, siblings}) {
 		ariaSelected: node.key === key, ariaExpanded: isDir ? isOpen : null,
 		className: `row ${isDir ? 'dir' : ''} ${name[0] === '_' ? 'secret' : ''} ${node.removed ? 'removed' : ''}`});
 	label.textContent = isDir ? `${name}/` : name;
-	preview.textContent = editors.get(node.key)?.hasChanged ? '(not saved)' : (excerpt(node, wantedText()) || value.slice(0, 200)).replace(/\s+/g, ' ');
+	const text = editors.get(node.key)?.hasChanged ? '(not saved)' : excerpt(node, wantedText()) || value.slice(0, 200);
+	preview.textContent = (isLineWithEnd(value) ? text.replace(/\r?\n$/, '↵') : text).replace(/\s+/g, ' ');
 	ttl.textContent = node.expires ? timeLeft(node) : '';
 	if (node.changed > drawnAt) row.animate({backgroundColor: 'var(--fresh)', offset: 0}, 1500);
 	return row;

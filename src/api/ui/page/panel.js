@@ -1,5 +1,5 @@
 /* What the panel beside the tree shows of a key. */
-import {address, ask, count, el, isSame, json, readValue, session, signIn, withRetry} from './base.js';
+import {address, ask, count, el, isLineWithEnd, isSame, json, markLineEnd, readValue, session, signIn, withRetry} from './base.js';
 import {isEditable} from './editor.js';
 import {downloadButton, uploadButton} from './files.js';
 import {historySection} from './history.js';
@@ -44,7 +44,7 @@ async function describeValue(node, edit) {
 	const {value, whole, index, size = 0} = seen, isText = whole && isEditable(value);
 	return [el('h1', node.key),
 		el('p.hint', `created at index ${node.created} · modified at index ${index} · ${count(size, 'byte')}`, expiry(node)),
-		el('pre.value', {tabIndex: 0}, whole ? indentJson(value) : value),
+		el('pre.value', {tabIndex: 0}, ...whole ? markLineEnd(indentJson(value), isLineWithEnd(value)) : [value]),
 		el('p.hint', !whole ? 'Only the beginning is shown. Download the value to see all of it.' : !isText && 'This is binary or has mixed line ends. Editing would damage it.'),
 		el('div.line', isText && mayWrite(node.key) && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
 			isText && el('button', {onclick: event => copy(value, event.target)}, 'Copy'),

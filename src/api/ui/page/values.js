@@ -1,5 +1,5 @@
 /* The values below a directory, in its panel. They come from the tree, which the stream of events keeps current. */
-import {count, el, linkTo, refreshedSection} from './base.js';
+import {count, el, isLineWithEnd, linkTo, markLineEnd, refreshedSection} from './base.js';
 import {parseReport} from './reports.js';
 import {readDirectory, sorted, withSlash} from './tree.js';
 
@@ -20,14 +20,14 @@ async function collect(dir, found) {
 		if (found.rows.length === ROWS_MAX) found.hasMore = true;
 		if (found.hasMore) return found;
 		if (node.isDir && found.directories++ < DIRECTORIES_MAX && (await collect(node, found), node.children.size > 0)) continue;
-		if (!parseReport(node.value)) found.rows.push({key: node.key, isDir: node.isDir, text: node.value && shorten(node.value)});
+		if (!parseReport(node.value)) found.rows.push({key: node.key, isDir: node.isDir, text: node.value && shorten(node.value), isMarked: isLineWithEnd(node.value)});
 	}
 	return found;
 }
 
-function drawRow({key, isDir, text}, dir) {
+function drawRow({key, isDir, text, isMarked}, dir) {
 	return el('tr', el('td', linkTo(key, key.slice(withSlash(dir).length) + (isDir ? '/' : ''))),
-		el('td', text || el('span.hint', isDir ? 'directory' : text === '' ? 'empty' : 'long or binary')));
+		text || isMarked ? el('td', ...markLineEnd(text, isMarked)) : el('td', el('span.hint', isDir ? 'directory' : text === '' ? 'empty' : 'long or binary')));
 }
 
 export const valuesSection = dir => refreshedSection(() => collect(dir, {rows: [], directories: 0, hasMore: false}),
