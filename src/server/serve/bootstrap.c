@@ -233,13 +233,14 @@ static int be_let_in(struct bootstrap *b, const struct options *o, uint64_t log_
 {
     uint64_t end_ns = clock_mono_ns(&clock_system) + JOIN_PATIENCE_MS * (uint64_t)NS_PER_MS;
     if (b->n_others == 0)
-        return err_set(e, ERR_USAGE,
-                       "--initial-cluster-state=existing, but %s has no data. If other members "
-                       "run, do not restore: join them with copse member add (see repair.md). If "
-                       "the only copy is lost, run copse service restore BACKUP, or without "
-                       "systemd, copse restore as the server's user (from etcd: with --as-member). "
-                       "For an empty store without passwords, set initial-cluster-state to new",
-                       o->data_dir);
+        return err_set(
+            e, ERR_USAGE,
+            "--initial-cluster-state=existing, but %s has no data. If other members run, join them "
+            "with copse member add (see repair.md); --initial-cluster names no other member. If "
+            "none is left, run copse service restore BACKUP, or without systemd, copse restore as "
+            "the server's user (from etcd: with --as-member). For an empty store without "
+            "passwords, set initial-cluster-state to new",
+            o->data_dir);
     for (bool said = false;; said = true) {
         int rv = ask_to_join(b, log_of, e);
         if (rv != ERR_NET)

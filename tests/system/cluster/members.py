@@ -518,7 +518,7 @@ def test_mistakes():
         text = refused(x, "x=%s,y=ftp://127.0.0.1:1" % x.peer)
         assert "URL scheme must be http, https, unix, or unixs: ftp://127.0.0.1:1" in text, text
         text = refused(x, "x=" + x.peer, "--initial-cluster-state", "existing")
-        assert "join them with copse member add" in text, text
+        assert "names no other member" in text, text
         text = refused(x, "x=" + x.peer, "--force-new-cluster")
         assert "there is none in" in text, text
 

@@ -17,7 +17,7 @@ SHELLS = "bash", "sh"
 # Each reads its data from standard input, and sets its key to "new".
 READERS = {"/import": """echo '{"key":"/import","value":"new"}' >keys; copse -u root import <keys""",
            "/txn": """echo '{"then":[{"action":"set","key":"/txn","value":"new"}]}' | copse -u root txn""",
-           "/push": "printf new | copse -u root push - /push"}
+           "/push": "printf new | copse -u root push --format raw - /push"}
 
 
 class Server(Member):
