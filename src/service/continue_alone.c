@@ -23,7 +23,11 @@ static int check_data(struct host *h)
         HOST_REFUSE(h, "%s has no data", h->options.name);
     else
         HOST_REFUSE(h, "the data of %s is damaged: %s", h->options.name, h->data.damage.text);
-    return host_advise(h, "Choose a member whose data is intact, or restore a backup.");
+    int rv = host_advise(h, "Choose a member whose data is intact, or restore a backup.");
+
+    if (h->data.state == DATA_DAMAGED)
+        host_advise(h, "To go on with what is left here, see \"Salvage the data\" in repair.md.");
+    return rv;
 }
 
 static const struct command_member *find_self(const struct host *h)

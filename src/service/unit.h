@@ -28,7 +28,7 @@ int unit_look(struct unit *u, struct err *e) CP_MUST_CHECK;
 /* Whether the running server shows a sign that files were deleted under it. A full disk or a
  * rotated log looks the same. This touches none of its disks, which may hang. */
 bool unit_may_lack_files(const struct unit *u);
-/* Whether the newest file of its write-ahead log was deleted. The older ones then look intact. */
+/* Whether the newest file of its write-ahead log was deleted. The older ones may look intact. */
 bool unit_writes_deleted_segment(const struct unit *u);
 /* Stops the server, also for the next boot. Notes on disk if the socket was in use. */
 int unit_disable(struct err *e) CP_MUST_CHECK;

@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #define FAULT_SECTOR     512u
-#define FAULT_FILES_MAX  512
+#define FAULT_FILES_MAX  1024
 #define FAULT_SECTORS(n) (((n) + FAULT_SECTOR - 1) / FAULT_SECTOR)
 
 struct fault_content {

@@ -4,6 +4,7 @@
 #include "cli/admin/part_lock.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
+#include "storage/disk/segment_note.h"
 
 #include <errno.h>
 #include <ftw.h>
@@ -12,7 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DATA_PART "member.part"
 #define LOG_PART  "log.part"
 #define LOCK      ".lock" /* after the name of a part */
 #define WALK_FDS  8
@@ -46,7 +46,7 @@ static int on_name(void *arg, const char *name)
 {
     struct looking *l = arg;
     if (l->found == NULL && strcmp(name, "lost+found") != 0 && !is_part_or_its_lock(name, l->part) &&
-        !(l->ignores_old && is_old_folder(l->dir, name)))
+        !segment_note_is_name(name) && !(l->ignores_old && is_old_folder(l->dir, name)))
         l->found = mem_strdup(name);
     return 0;
 }
@@ -122,7 +122,7 @@ int target_begin(struct target *t, const char *dir, const char *log, bool ignore
                  struct err *e)
 {
     *t = (struct target){.dir = mem_strdup(dir), .log = log != NULL ? mem_strdup(log) : NULL};
-    int rv = begin_part(&t->data, dir, DATA_PART, ignores_old, e);
+    int rv = begin_part(&t->data, dir, DATADIR_PART, ignores_old, e);
     if (rv == 0 && log != NULL)
         rv = begin_part(&t->apart, log, LOG_PART, false, e);
     t->snap = datadir_join(t->data.path, "snap");

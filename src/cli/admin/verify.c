@@ -135,6 +135,11 @@ static int verify_log(struct verifying *v, const char *dir, uint64_t cluster, bo
     int rv = wal_look(&look, &info, e);
     if (rv == 0 && info.fresh) {
         printf("log %s: empty\n", dir);
+        if (!fresh_is_bad && info.lost_sequence != 0)
+            return err_set(e, ERR_CORRUPT,
+                           "%s: all segments are missing. If the log is elsewhere, give --wal-dir. "
+                           "Otherwise see \"Damaged files\" in repair.md",
+                           dir);
         if (!fresh_is_bad)
             return 0;
         return err_set(e, ERR_CORRUPT,

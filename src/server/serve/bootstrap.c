@@ -11,9 +11,11 @@
 #include "storage/disk/etcd_dir.h"
 #include "storage/disk/founding_id.h"
 #include "storage/disk/wal.h"
+#include "storage/disk/waldir.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #define JOIN_PATIENCE_MS 20000 /* for the members that know a new one */
 #define JOIN_RETRY_MS    500
@@ -504,13 +506,51 @@ static int check_advertised(const struct options *o, const struct found *f, stru
     return 0;
 }
 
+static bool has_file(const struct options *o, const char *name)
+{
+    char *path = datadir_join(o->data_dir, name);
+    bool exists = access(path, F_OK) == 0;
+    mem_free(path);
+    return exists;
+}
+
+static bool is_proxy(const struct options *o)
+{
+    return strcmp(o->proxy, "off") != 0 || has_file(o, "proxy/cluster");
+}
+
+static bool joins_others(const struct options *o)
+{
+    struct bootstrap b = {.joins = false};
+    struct err ignored;
+    bool joins = !is_new(o) && take_flags(&b, o, &ignored) == 0 && b.n_others > 0;
+    bootstrap_end(&b);
+    return joins;
+}
+
+/* The refusal must not be retried, because a second restore that fails removes the part. */
+int bootstrap_check_restore(const struct options *o, struct err *e)
+{
+    if (!has_file(o, DATADIR_PART) || has_file(o, "member") || is_proxy(o) || joins_others(o))
+        return 0;
+    return err_set(e, ERR_USAGE,
+                   "a restore into %s has not finished. Repeat it, unless it is still running. To "
+                   "give it up and start without any data or passwords, remove " DATADIR_PART
+                   " from that directory",
+                   o->data_dir);
+}
+
 int bootstrap_check(const struct options *o, struct err *e)
 {
     struct bootstrap b = {.joins = false};
     struct found f;
     if (look_into_log(o->data_dir, &f, e) != 0)
         return options_blame_data_dir(o, e);
-    int rv = check_force(o, &f, e);
+    int rv = bootstrap_check_restore(o, e);
+    if (rv == 0 && !is_proxy(o))
+        rv = waldir_check_not_lost(o->data_dir, o->wal_dir, e);
+    if (rv == 0)
+        rv = check_force(o, &f, e);
     if (rv == 0 && strcmp(o->proxy, "off") == 0)
         rv = check_advertised(o, &f, e);
     if (rv == 0 && !f.filled)
@@ -531,15 +571,30 @@ int bootstrap_begin(struct bootstrap *b, const struct options *o, const struct s
         rv = check_advertised(o, &f, e);
     if (rv != 0)
         return rv;
+    b->has_log = f.known;
     if (f.known)
         return go_on(b, &f, o, systemd, e);
     etcd_dir_warn_beside(o->data_dir, o->name);
-    rv = check_force(o, &f, e);
+    rv = waldir_check_not_lost(o->data_dir, o->wal_dir, e);
+    if (rv == 0)
+        rv = check_force(o, &f, e);
     if (rv == 0)
         rv = take_flags(b, o, e);
-    if (rv == 0) /* whoever has removed the log may have left this file */
-        rv = founding_id_remove(o->data_dir, e);
     return rv == 0 ? found_or_join(b, o, systemd, 0, e) : rv;
+}
+
+/* This only warns, because a deliberate wipe leaves the same files as an accident. */
+int bootstrap_leave_old_log(const struct bootstrap *b, const struct options *o, struct err *e)
+{
+    if (b->has_log)
+        return 0;
+    if (!b->joins && has_file(o, "member/lineage"))
+        log_warn("datadir.used_before", LOG_S("dir", o->data_dir),
+                 LOG_S("reason", "a server has run here, but its write-ahead log is gone"),
+                 LOG_S("effect", "this server starts without the earlier keys and passwords"),
+                 LOG_S("do", "unless you have wiped the data on purpose, stop the server, check "
+                             "--wal-dir, and see Damaged files in repair.md"));
+    return founding_id_remove(o->data_dir, e);
 }
 
 void bootstrap_end(struct bootstrap *b)

@@ -13,6 +13,7 @@
 
 struct bootstrap {
     uint64_t cluster_id, member_id;
+    bool has_log;
     /* For engine_conf; point into what is kept here. */
     bool joins;
     struct peer_trust trust; /* into the options */
@@ -28,11 +29,19 @@ struct bootstrap {
     struct join_answer *answers; /* of the others, if one is in another cluster; else NULL */
 };
 
+/* Returns ERR_USAGE if this start would found an empty store in place of a restore that has not
+ * finished. Call it before anything creates the directory "member". */
+int bootstrap_check_restore(const struct options *o, struct err *e) CP_MUST_CHECK;
 /* May ask other members: for some seconds, or with --join until this member has been added.
  * ERR_USAGE, ERR_FOREIGN, ERR_NOT_FOUND, ERR_NET and what is wrong with the log. B is to be freed on
  * failure too. */
 int bootstrap_begin(struct bootstrap *b, const struct options *o, const struct systemd *systemd,
                     struct err *e) CP_MUST_CHECK;
+/* If the member has no log, this forgets the founding id of an earlier one, and warns before an
+ * empty store takes its place. Call it right before the engine starts, so that a start that is
+ * refused earlier changes nothing. */
+int bootstrap_leave_old_log(const struct bootstrap *b, const struct options *o,
+                            struct err *e) CP_MUST_CHECK;
 /* Call this if b->answers is set, with the members that the data directory knows. Returns
  * ERR_FOREIGN if the data may be left from an earlier use of this host. Only warns if it is the list
  * of members in the settings that is out of date. */

@@ -10,6 +10,7 @@
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
 #include "storage/disk/etcd_dir.h"
+#include "storage/disk/segment_note.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -98,9 +99,9 @@ int options_blame_data_dir(const struct options *o, struct err *e)
 
 /* ---- the data directory ---- */
 
-static int stop_at_file(void *arg CP_UNUSED, const char *name CP_UNUSED)
+static int stop_at_file(void *arg CP_UNUSED, const char *name)
 {
-    return ERR_STOPPED;
+    return segment_note_is_name(name) ? 0 : ERR_STOPPED;
 }
 
 /* A damaged store counts, and so does a link to a log whose disk is not mounted. The empty folders

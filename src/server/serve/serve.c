@@ -268,7 +268,9 @@ static int server_start(struct server *s, struct err *e)
     struct buf proxied = {0};
     if (etcd_dir_refuse(o->data_dir, e) != 0)
         return options_blame_data_dir(o, e);
-    int rv = waldir_settle(o->data_dir, o->wal_dir, e);
+    int rv = bootstrap_check_restore(o, e);
+    if (rv == 0)
+        rv = waldir_settle(o->data_dir, o->wal_dir, e);
     if (rv == 0)
         rv = discover_members(&s->options, &s->systemd, &s->activated, &proxied, e);
     bool is_proxy = rv == 0 && proxied.len > 0;
@@ -311,7 +313,9 @@ static int server_start(struct server *s, struct err *e)
     rv = http_server_new(&s->http, &conf, e);
     if (rv != 0)
         goto close_sockets;
-    rv = start_engine(s, e);
+    rv = bootstrap_leave_old_log(&s->bootstrap, o, e);
+    if (rv == 0)
+        rv = start_engine(s, e);
     if (rv != 0)
         goto stop_http;
     (void)resources_measure(&s->resources, s->engine, &s->dir, &s->secure);
@@ -512,8 +516,11 @@ static int run(struct server *s, int argc, char **argv, struct err *e)
     s->url_file.path = s->options.url_file;
     if (rv == 0)
         rv = early_begin(&s->early, &s->systemd, &s->url_file, e);
+    bool was_linked = waldir_is_linked(s->options.data_dir);
     if (rv == 0)
         rv = server_start(s, e);
+    if (rv != 0 && !was_linked && s->engine == NULL) /* else it has written to the linked log */
+        waldir_undo_link(s->options.data_dir);
     early_end(&s->early);
     url_file_end_stand_in(&s->url_file);
     if (rv == 0) {

@@ -6,6 +6,8 @@
 #include "base/err.h"
 
 #define DATADIR_LOCKS 3u
+/* A restore or a backup builds the directory "member" under this name. */
+#define DATADIR_PART "member.part"
 
 struct datadir {
     char *path, *member, *lock, *wal, *snap; /* owned */

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "storage/disk/advice.h"
+#include "storage/disk/segment_note.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -103,6 +104,7 @@ int kept_purge(struct kept *k, const struct diskio *io, const char *dir, uint64_
         if (rv < 0)
             return rv;
         drop_oldest(k);
+        segment_note_purge(io, dir, s.sequence);
         (*removed)++;
     }
     k->purge_trouble = 0;

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "storage/disk/advice.h"
+#include "storage/disk/segment_note.h"
 #include "storage/disk/window.h"
 
 #include <errno.h>
@@ -68,6 +69,13 @@ static int remove_temporaries(const struct wal_conf *conf, struct err *e)
     }
 }
 
+int wal_refuse_lost(const char *dir, uint64_t sequence, struct err *e)
+{
+    return err_set(e, ERR_CORRUPT,
+                   "%s: the segment %016" PRIx64 " is missing; put it back, or " WHAT_TO_DO, dir,
+                   sequence);
+}
+
 /* Segments in order. */
 static int find_segments(const struct wal_conf *conf, struct file_names *names, struct err *e)
 {
@@ -81,9 +89,7 @@ static int find_segments(const struct wal_conf *conf, struct file_names *names, 
                            "%s: two segments have the sequence %016" PRIx64 "; " WHAT_TO_DO,
                            conf->dir, sequence);
         if (sequence > want)
-            return err_set(e, ERR_CORRUPT,
-                           "%s: the segment %016" PRIx64 " is missing; put it back, or " WHAT_TO_DO,
-                           conf->dir, want);
+            return wal_refuse_lost(conf->dir, want, e);
     }
     return 0;
 }
@@ -381,6 +387,8 @@ static int read_segment(struct reading *r, const struct file_name *name, bool fi
         rv = read_records(r);
     if (rv == 0 && r->last)
         rv = writes ? settle_end(r) : look_end(r);
+    if (rv == 0 && r->look == NULL) /* a crash or an older version may have left it out */
+        segment_note_make(io, r->conf->dir, r->head.sequence, r->head.prev);
     if (rv == 0) {
         r->info->segments++;
         r->info->bytes += r->at;
@@ -400,12 +408,25 @@ static int passed_away(struct reading *r)
     return err_wrap(r->e, "it was removed while the log was read; try again");
 }
 
+/* Call this after the whole log has been read. */
+static uint64_t find_lost_sequence(const struct reading *r, const struct file_names *notes)
+{
+    for (size_t i = notes->n; i-- > 0;) {
+        const struct file_name *note = &notes->v[i];
+        if (r->info->fresh || (note->first == r->head.sequence + 1 && note->second == r->prev))
+            return note->first;
+    }
+    return 0;
+}
+
 static int read_log(struct reading *r, struct kept *kept, struct replay_result *out)
 {
     const struct wal_conf *conf = r->conf;
-    struct file_names names;
+    struct file_names notes, names = {0};
     *r->info = (struct wal_info){.cluster_id = conf->cluster_id, .member_id = conf->member_id};
-    int rv = find_segments(conf, &names, r->e);
+    /* The notes come first, because a running server may add a segment between the two listings. */
+    int rv = file_names_read(&notes, conf->io, conf->dir, SEGMENT_NOTE_SUFFIX);
+    rv = rv < 0 ? err_sys(r->e, -rv, "list %s", conf->dir) : find_segments(conf, &names, r->e);
     r->info->fresh = rv == 0 && names.n == 0;
     for (size_t i = 0; rv == 0 && i < names.n; i++) {
         struct file_name *name = &names.v[i];
@@ -435,9 +456,12 @@ static int read_log(struct reading *r, struct kept *kept, struct replay_result *
             mem_free(path);
         }
     }
+    if (rv == 0)
+        r->info->lost_sequence = find_lost_sequence(r, &notes);
     window_fini(&r->window);
     buf_fini(&r->owed);
     mem_free(names.v);
+    mem_free(notes.v);
     return rv;
 }
 
@@ -454,5 +478,8 @@ int wal_look(const struct wal_look *look, struct wal_info *info, struct err *e)
 {
     const struct wal_conf conf = {.dir = look->dir, .io = look->io};
     struct reading r = {.conf = &conf, .info = info, .e = e, .look = look, .fd = -1};
-    return read_log(&r, NULL, NULL);
+    int rv = read_log(&r, NULL, NULL);
+    if (rv == 0 && !info->fresh && info->lost_sequence != 0)
+        return wal_refuse_lost(look->dir, info->lost_sequence, e);
+    return rv;
 }

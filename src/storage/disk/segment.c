@@ -4,6 +4,7 @@
 #include "base/hex.h"
 #include "base/mem.h"
 #include "storage/disk/pace.h"
+#include "storage/disk/segment_note.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -91,6 +92,7 @@ void segment_begin(struct segment *s, struct segment_head *head)
     head->bytes = s->bytes;
     segment_head_encode(bytes, head);
     s->salt = head->salt;
+    s->checksum_before = head->prev;
     s->prev = head->check;
     s->at = SEGMENT_HEAD_BYTES;
     s->owed_at = 0;
@@ -125,6 +127,7 @@ int segment_publish(const struct diskio *io, const char *dir, struct segment *s,
         s->path = path;
         path = temporary;
         s->temporary = false;
+        segment_note_make(io, dir, s->sequence, s->checksum_before);
     }
     mem_free(path);
     return rv;

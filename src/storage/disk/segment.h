@@ -10,6 +10,7 @@ struct segment {
     char *path; /* owned */
     uint64_t sequence;
     uint32_t salt;
+    uint32_t checksum_before; /* of a new one: the last checksum of the previous segment */
     uint32_t prev;  /* checksum of the last record, or of the head */
     uint64_t at;    /* where the next record goes */
     uint64_t bytes; /* what it was made with */
@@ -49,7 +50,8 @@ void segment_begin(struct segment *s, struct segment_head *head);
 int segment_write(const struct diskio *io, const struct segment *s, const void *bytes, size_t n);
 /* Makes it durable. After a failure it has to be written again. */
 int segment_sync(const struct diskio *io, struct segment *s);
-/* Gives the file its lasting name, durably. All that was written to it must be durable. */
+/* Gives the file its lasting name, durably, and then its note. All that was written to it must be
+ * durable. */
 int segment_publish(const struct diskio *io, const char *dir, struct segment *s,
                     uint64_t first_index);
 /* All of that for the first segment of a new log, S->bytes long: it is there, durable, with HEAD

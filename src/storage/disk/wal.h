@@ -92,7 +92,14 @@ struct wal_info {
     uint64_t segments, records, bytes, torn_bytes;
     /* Of the first segment kept: the entry, or mark, before it; 0: none, the log is whole. */
     uint64_t base_index, base_term;
+    /* The sequence of a segment that followed the last one and is gone, or 0. In a fresh log, that
+     * of the newest segment that was there before. wal_open leaves it to the owner whether to go
+     * on. After the first append, the segment no longer fits if it is put back. */
+    uint64_t lost_sequence;
 };
+
+/* Returns ERR_CORRUPT, and says what to do about a segment that is missing in DIR. */
+int wal_refuse_lost(const char *dir, uint64_t sequence, struct err *e);
 
 /* Reads the whole log (replay), cuts a torn tail with one log line, makes all that was read
  * durable, and starts the threads. ERR_CORRUPT names file and offset and says what to do;
@@ -183,5 +190,6 @@ struct wal_look {
 /* Reads the whole log with the refusals of wal_open (but of no id) and changes nothing, also while
  * its owner writes: then it ends with a record
  * that was written when it began, or later. -ENOENT: segments were purged while it read, so that
- * those left do not follow what was read; try again. Otherwise as wal_open. */
+ * those left do not follow what was read; try again. ERR_CORRUPT also for a lost segment after the
+ * last one, once all records have been delivered. Otherwise as wal_open. */
 int wal_look(const struct wal_look *look, struct wal_info *info, struct err *e) CP_MUST_CHECK;

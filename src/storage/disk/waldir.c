@@ -7,11 +7,14 @@
 #include "storage/disk/diskio.h"
 #include "storage/disk/etcd_dir.h"
 #include "storage/disk/segment.h"
+#include "storage/disk/segment_note.h"
+#include "storage/disk/snapfile.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -31,7 +34,7 @@ static bool is_there(const char *dir, const char *name)
 }
 
 struct content {
-    bool segments, others; /* files of a log, and names of any other kind */
+    bool segments, others; /* files of a log, and any other names but those of notes */
 };
 
 static int on_name(void *arg, const char *name)
@@ -40,7 +43,7 @@ static int on_name(void *arg, const char *name)
     struct file_name numbers;
     if (file_name_parse(name, SEGMENT_SUFFIX, &numbers))
         c->segments = true;
-    else
+    else if (!segment_note_is_name(name))
         c->others = true;
     return 0;
 }
@@ -66,6 +69,45 @@ char *waldir_lock_name(const char *wal)
     return is_link(wal) ? datadir_join(wal, "lock") : NULL;
 }
 
+/* ---- a log that is lost ---- */
+
+/* LOG_DIR has no segment. A new log there would let the next start serve the snapshot's old data. */
+static int refuse_snapshots(const char *member, const char *log_dir, struct err *e)
+{
+    struct snapfile_list list;
+    char *snap = datadir_join(member, "snap");
+    int rv = snapfile_find(&diskio_system, snap, &list, e);
+    if (rv == 0 && list.n > 0)
+        rv = err_set(e, ERR_CORRUPT,
+                     "%s has snapshots and %s no log; check --wal-dir and that its disk is "
+                     "mounted. If the log is gone, put it back, or " DISK_DAMAGE_ADVICE
+                     " or the newest snapshot",
+                     snap, log_dir);
+    snapfile_list_fini(&list);
+    mem_free(snap);
+    return rv;
+}
+
+/* Returns false if DIR cannot be listed, because opening the log reports that better. */
+static bool lacks_segments(const char *dir)
+{
+    struct content c;
+    int rv = look(dir, &c, NULL);
+    return (rv == 0 || rv == -ENOENT) && !c.segments;
+}
+
+int waldir_check_not_lost(const char *data_dir, const char *wal_dir, struct err *e)
+{
+    char *member = datadir_join(data_dir, "member"), *wal = datadir_join(member, "wal");
+    const char *log_dir = wal_dir[0] != '\0' ? wal_dir : wal;
+    int rv = lacks_segments(wal) && lacks_segments(log_dir) ? refuse_snapshots(member, log_dir, e) : 0;
+    if (rv != 0)
+        disk_advise(e);
+    mem_free(wal);
+    mem_free(member);
+    return rv;
+}
+
 /* ---- the link ---- */
 
 /* By its lock file check_mounted knows TARGET again, also when nothing has come into the log yet.
@@ -88,6 +130,9 @@ static int make_link(const char *member, const char *wal, const char *target, st
         rv = mark(target, e);
     if (rv != 0)
         return rv;
+    segment_note_purge(&diskio_system, wal, UINT64_MAX); /* their segments were moved away */
+    if (rmdir(wal) < 0 && errno != ENOENT)
+        return err_sys(e, errno, "remove %s", wal);
     if (symlink(target, wal) < 0)
         return err_sys(e, errno, "make link %s", wal);
     return diskio_sync_dir(&diskio_system, member, e);
@@ -105,6 +150,8 @@ static int first_link(const char *member, const char *wal, const char *target, s
                      "--data-dir that belongs to it, or, to start without any data, an empty "
                      "--wal-dir",
                      target, member);
+    if (rv == 0 && !c.segments)
+        rv = refuse_snapshots(member, target, e);
     return rv == 0 ? make_link(member, wal, target, e) : rv;
 }
 
@@ -116,10 +163,16 @@ static int advise_move(const char *now, const char *wal, const char *target, str
     int rv = look(target, &c, e);
     if (rv != 0)
         return rv;
+    if (c.segments && lacks_segments(now))
+        return err_set(e, ERR_USAGE,
+                       "--wal-dir %s has a write-ahead log, but this member uses %s, which has none. "
+                       "If no disk is missing there, and that log is this member's, move %s away",
+                       target, now, wal);
     if (c.segments)
         return err_set(e, ERR_USAGE,
-                       "the write-ahead log is in %s, and --wal-dir %s has another: move the files "
-                       "in --wal-dir away if no other server uses them, or leave the flag out",
+                       "there are two write-ahead logs, in %s and in --wal-dir %s, and either may "
+                       "have the newest writes. Delete neither, and see \"Two write-ahead logs\" in "
+                       "copse-serve(1)",
                        now, target);
     struct buf advice = {0};
     buf_lit(&advice, ", or stop the server and, to move it, mv ");
@@ -144,8 +197,6 @@ static int instead_of(const char *member, const char *wal, const char *target, s
         return rv;
     if (c.segments || c.others)
         return advise_move(wal, wal, target, e);
-    if (rmdir(wal) < 0)
-        return err_sys(e, errno, "remove %s", wal);
     return first_link(member, wal, target, e);
 }
 
@@ -192,6 +243,32 @@ static int check_mounted(const char *member, const char *wal, struct err *e)
                      "disk mounted?",
                      wal);
     return rv;
+}
+
+bool waldir_is_linked(const char *data_dir)
+{
+    char *wal = datadir_join(data_dir, "member/wal");
+    bool is_linked = is_link(wal);
+    mem_free(wal);
+    return is_linked;
+}
+
+/* Failures are ignored: the start reports why it was refused, and the next one names the link. */
+void waldir_undo_link(const char *data_dir)
+{
+    char *member = datadir_join(data_dir, "member"), *wal = datadir_join(member, "wal"),
+         *lock = datadir_join(member, "lock");
+    int fd = open(lock, O_RDONLY | O_CLOEXEC);
+    /* A server that was started in the same moment may be using the link. */
+    bool is_in_use = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+    /* A restore would refuse an empty member directory, and the tools expect wal in any other. */
+    if (!is_in_use && is_link(wal) && unlink(wal) == 0 && rmdir(member) < 0)
+        (void)mkdir(wal, 0700);
+    if (fd >= 0)
+        close(fd);
+    mem_free(lock);
+    mem_free(wal);
+    mem_free(member);
 }
 
 int waldir_settle(const char *data_dir, const char *wal_dir, struct err *e)

@@ -20,6 +20,7 @@ NOBODY = 65534
 def refusal(m, *flags):
     code, text = copse(*m.words(None, flags))
     assert code in (1, 2), text
+    assert copse(*m.words(None, flags))[0] == code  # a service manager would retry
     return text.splitlines()[-1]
 
 

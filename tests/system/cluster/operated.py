@@ -179,7 +179,7 @@ class OperatedCluster(Cluster):
         assert words and m.process.returncode in (0, 1, 2), "%s has ended without advice" % m.name
         if command := re.search(r"to move it, (mv .*)", words):
             subprocess.run(command[1], shell=True, check=True)
-        elif folder := re.search(r"--wal-dir (\S+) has another: move the files", words):
+        elif folder := re.search(r"two write-ahead logs, .* in --wal-dir (\S+), and either", words):  # this operator knows which is old
             self.move_away(folder[1])
         elif re.search("--force-new-cluster .* leave the flag out", words):
             self.settings[m] = []

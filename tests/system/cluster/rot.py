@@ -68,7 +68,8 @@ def test_a_damaged_last_write_is_refused_and_the_rest_salvaged():
         flip(newest(m, "wal/*.wal"), b"the last write")
         status, text = copse("verify", m.data)
         assert status == 1 and "damaged at offset" in text, text
-        assert m.launch().ended() == 1 and "backup --salvage" in m.log()
+        for starts in 1, 2:
+            assert m.launch().ended() == 1 and m.log().count("backup --salvage") == starts
 
         salvaged, restored = m.dir + "/salvaged", m.dir + "/restored"
         assert copse("restore", "--salvage", "--keep-index", m.data, "--data-dir", restored)[0] == 2

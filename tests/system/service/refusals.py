@@ -232,12 +232,12 @@ def test_disable_keeps_the_only_copy(site):
     for files in "member", "member/*", "member/wal", "member/wal/*.wal":
         delete_and_rescue(files)
 
-    # Without its newest segment, the rest of a write-ahead log looks intact.
+    # Without its newest segment and that segment's note, the rest of a write-ahead log looks intact.
     first = max(host.data.glob("member/wal/*.wal"))
     while max(host.data.glob("member/wal/*.wal")) == first:
         host.must("head -c 4000000 /dev/zero | tr '\\0' x | copse --endpoints http://%s:2379 set /large >/dev/null" % host.address)
     host.until("set /small x")  # it begins another segment if the large value has filled this one
-    delete_and_rescue("member/wal/" + max(host.data.glob("member/wal/*.wal")).name)
+    delete_and_rescue("member/wal/" + max(host.data.glob("member/wal/*.wal")).name[:16] + "-*")
 
 
 def test_the_only_copy_is_saved_with_tls_and_a_password(site):

@@ -60,6 +60,28 @@ def test_the_examples_of_the_help(site):
     has_everywhere(hosts, "first")
 
 
+def test_members_that_have_lost_their_newest_segment(site):
+    m1, m2, m3 = hosts = site.cluster()
+    for _ in range(2):
+        wait_for(lambda: site.lan.sh("head -c 700000 /dev/zero | tr '\\0' x | copse --endpoints http://%s:2379 set /large >/dev/null"
+                                     % m1.address).returncode == 0, "no write", pause_s=0.2)
+    m1.until("set /k second")
+    has_everywhere(hosts, "second")
+    for host in hosts:
+        host.disable()
+        max(host.data.glob("member/wal/*.wal")).unlink()
+    for command in "show", "disable":
+        assert re.search("m1 has damaged data: .* is missing", m1.must("copse service " + command))
+    m1.refuses("continue-alone --without " + addresses([m2, m3]), "is missing", '"Salvage the data" in repair.md')
+    m1.must("copse backup --salvage --data-dir /var/lib/copse --backup-dir /var/lib/salvaged")
+    m1.must("copse service restore /var/lib/salvaged/member/snap/*.jsonl --initial-cluster " + listed([m1]))
+    assert "The old data is in" in m3.must("copse service set-aside")
+    for host in m2, m3:
+        m1.until("member add %s %s" % (host.name, host.peer_url))
+        host.must("copse service join " + m1.address)
+    has_everywhere(hosts, "first")
+
+
 def test_beside_members_of_the_last_release(site):
     old = released_program("1.8.0")
     m1, m2, m3 = hosts = [site.host("m%d" % n) for n in (1, 2, 3)]

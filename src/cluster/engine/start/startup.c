@@ -99,13 +99,30 @@ static int check_members(const struct startup *s, const struct log_entries *r, s
     return rv;
 }
 
-/* What was read becomes the log that goes on. */
-static int take_up_log(const struct startup *s, struct log_entries *r, bool fresh, struct err *err)
+/* Call this before anything is appended, so that a lost segment still fits when it is put back. A
+ * member that is not alone goes on, because it can fetch the lost entries from a new leader. */
+static int check_nothing_lost(const struct startup *s, const struct log_entries *r,
+                              const struct wal_info *info, struct err *err)
 {
-    if (fresh && r->end.base_index > 0)
+    if (info->fresh && r->end.base_index > 0) /* it has vanished since the server looked */
         return err_set(err, ERR_CORRUPT,
                        "%s has snapshots and %s no log; put it back, or " DISK_DAMAGE_ADVICE,
                        s->conf->dir->snap, s->conf->dir->wal);
+    if (info->fresh || info->lost_sequence == 0)
+        return 0;
+    if (is_alone_already(s, r))
+        return wal_refuse_lost(s->conf->dir->wal, info->lost_sequence, err);
+    log_error("wal.segment_lost", LOG_S("dir", s->conf->dir->wal),
+              LOG_X("segment", info->lost_sequence),
+              LOG_S("effect", "its writes are lost unless the next leader has them"),
+              LOG_S("do", "do not put the file back, because it no longer fits; if copse status "
+                          "shows that this member does not catch up, replace the member"));
+    return 0;
+}
+
+/* What was read becomes the log that goes on. */
+static int take_up_log(const struct startup *s, struct log_entries *r, struct err *err)
+{
     int rv = settle_log(s, r, err);
     if (rv == 0 && s->conf->check_members != NULL)
         rv = check_members(s, r, err);
@@ -132,7 +149,9 @@ static int read_files(const struct startup *s, struct log_entries *r, struct wal
         disk_advise(err);
         return rv;
     }
-    rv = take_up_log(s, r, info->fresh, err);
+    rv = check_nothing_lost(s, r, info, err);
+    if (rv == 0)
+        rv = take_up_log(s, r, err);
     for (size_t i = 0; i < r->n; i++)
         if (r->entries[i].type == ENTRY_COMMAND)
             *stamp_ns = command_stamp_of(r->entries[i].payload);

@@ -118,8 +118,9 @@ TEST(segments_follow_each_other)
     ck_assert_str_eq(rig_segment(&r, 0), "wal/0000000000000001-0000000000000001.wal");
     ck_assert_int_eq(strncmp(rig_segment(&r, 1), "wal/0000000000000002-", 21), 0);
     ck_assert_ptr_nonnull(rig_segment(&r, 2));
-    /* No spare is left behind. */
-    size_t segments = faultio_files(r.io);
+    /* No spare is left behind: there are only the segments and their notes. */
+    size_t segments = faultio_files(r.io) / 2;
+    ck_assert_uint_eq(faultio_files(r.io), 2 * segments);
     ck_assert_uint_eq(strtoull(rig_segment(&r, segments - 1) + 4, NULL, 16), segments);
     ck_assert_int_eq(rig_open(&r), 0);
     rig_expect_first(&r, &kept, kept.n);

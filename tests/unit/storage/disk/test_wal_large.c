@@ -27,7 +27,7 @@ TEST(the_first_segments_are_short)
     char *payload = mem_zalloc(MIB / 4);
     rig_init(&r, 1, WAL_SEGMENT_BYTES);
     ck_assert_int_eq(rig_open(&r), 0);
-    ck_assert_uint_eq(faultio_files(r.io), 1);
+    ck_assert_uint_eq(faultio_files(r.io), 2); /* the segment and its note */
     ck_assert_uint_eq(size_of(&r, 0), MIB);
     uint64_t i = 1;
     static const size_t sizes[] = {MIB,      2 * MIB,  4 * MIB, 8 * MIB,
@@ -247,7 +247,7 @@ TEST(a_look_changes_nothing)
     ck_assert_uint_eq(info.segments, last + 1);
     ck_assert_uint_gt(info.torn_bytes, 0);
     ck_assert_mem_eq(faultio_bytes(r.io, rig_segment(&r, last), &len), copy, len);
-    ck_assert_uint_eq(faultio_files(r.io), last + 2);
+    ck_assert_uint_eq(faultio_files(r.io), 2 * (last + 1) + 1); /* with the notes and the .tmp */
     mem_free(copy);
     rig_fini(&r);
 }

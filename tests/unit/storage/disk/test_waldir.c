@@ -128,6 +128,30 @@ TEST(log_elsewhere)
     refused("f", -ENOTDIR, "; check --data-dir and --wal-dir");
 }
 
+/* Older versions left such a link after a start with a mistyped --wal-dir. */
+TEST(a_link_to_no_log_is_named_and_stays)
+{
+    settled("mistyped");
+    make("mkdir x && touch x/" SEGMENT);
+    refused("x", ERR_USAGE, "move d/member/wal away");
+    ck_assert(leads_to("mistyped"));
+}
+
+TEST(a_link_is_undone_unless_a_server_uses_it)
+{
+    struct datadir d;
+    settled("x");
+    waldir_undo_link("d");
+    ck_assert_int_eq(access("d/member", F_OK), -1);
+    settled("y");
+    ck_assert_int_eq(datadir_open(&d, "d", NULL), 0);
+    waldir_undo_link("d");
+    ck_assert(leads_to("y"));
+    datadir_close(&d);
+    waldir_undo_link("d");
+    ck_assert(!waldir_is_linked("d"));
+}
+
 /* The link would lead to the directory that it is in, and its lock be that of the member. */
 TEST(not_into_itself)
 {
