@@ -140,7 +140,8 @@ def test_the_commands_without_systemd_are_those_of_the_old_repairs(lan):
     typed = {line for name in ("restore", "majority-lost", "set-data-aside") for step in old.steps(name) for block in step.blocks
              for line in block.command.splitlines()}
     section = Manual().pages["repair.md"].partition("\n## Repair without systemd\n")[2].partition("\n## ")[0]
-    shown = set("".join(re.findall(r"^```sh\n(.*?)^```", section, re.M | re.S)).splitlines())
+    shown = set("".join(re.findall(r"^```sh\n(.*?)^```", section, re.M | re.S)).replace(" &&\n", "\n").splitlines())
+    assert re.search(r"^copse restore (.*(\\|&&)\n)+systemctl enable", section, re.M), "the server starts after a failed restore"
     assert len(shown) > 10 and shown <= typed, shown - typed
 
 

@@ -8,9 +8,10 @@ from lib.procedure import Manual
 
 MOVE, ANOTHER_BACKUP, GO_BACK = "move-from-etcd", "choose-another-backup", "go-back-to-etcd"
 COPY_SETTINGS, CHECK_SETTINGS, STOP_ETCD, BACK_UP, RESTORE, START, STATUS = 2, 4, 6, 7, 8, 9, 10  # steps of the move
-CONDITIONS = BY_VARIABLES, BY_SCRIPT, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES, PLAIN = (
+CONDITIONS = BY_VARIABLES, BY_SCRIPT, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES, PLAIN, WITH_TIMER = (
     "if etcd is configured by variables", "if a shell script reads those variables", "if etcd has a `--config-file`", "if etcd uses TLS",
-    "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with plain settings")
+    "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with plain settings",
+    "if you have one")
 COMPUTER = "your computer"
 # A warning about a setting, except that the variables of the move win over the cluster in a settings file.
 COMPLAINT = re.compile(r"discovery\.|option\.(?!overridden flag=initial-cluster\S* winner=\S+ ignored=/etc/copse/copse.yaml)")
@@ -42,7 +43,7 @@ class Operator:
         """Returns the host, the command, and whether it is repeated until it succeeds."""
         hosts = {"each member": self.members, "the host that was stopped last": self.members[-1:], "the server": self.members,
                  "one database host": self.databases[:1], "each database host": self.databases, COMPUTER: [COMPUTER],
-                 "each member that has lost its data": [],
+                 "each member that has lost its data": [], "the host of the backup timer": self.members[:1],
                  "each member that you can reach": self.members, "`m1`": self.members[:1], "`m2`": self.members[1:2], "`m3`": self.members[-1:]}
         texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh -n m1": "ssh -n " + self.members[0], **self.texts}
         found = []

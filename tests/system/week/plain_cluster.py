@@ -32,6 +32,11 @@ def check_all_have_the_write(hosts):
     assert [read_at(hosts, host).stdout for host in HOSTS] == ["1\n"] * 3
 
 
+def back_up(hosts):
+    """As the timer does."""
+    hosts.must(M1, "mkdir -p {0} && copse --endpoints http://{1}:2379 backup {0}/latest.jsonl".format(BACKUPS, M2))
+
+
 def two_return_empty_while_the_third_is_down(hosts):
     for host in HOSTS:
         hosts.lan.machines[host].power_off()
@@ -59,11 +64,11 @@ def test_members_that_lose_their_disks_found_no_second_cluster(hosts):
     clean(hosts)
     hosts.type("set-up-plain")
     write_to_all(hosts)
+    back_up(hosts)
     two_return_empty_while_the_third_is_down(hosts)
     check_that_no_cluster_is_founded(hosts)
     rebuild(hosts)
 
-    hosts.must(M1, "mkdir -p {0} && touch {0}/latest.jsonl".format(BACKUPS))
     hosts.type("begin-again")
     assert read_at(hosts, M1).returncode == 4
     two_return_empty_while_the_third_is_down(hosts)
@@ -75,11 +80,33 @@ def test_a_rebuild_tells_a_second_founding_from_the_first(hosts):
     clean(hosts)
     hosts.type("set-up-plain", [1, 2, 3])
     write_to_all(hosts)
+    back_up(hosts)
     two_return_empty_while_the_third_is_down(hosts)
     for host in M2, M3:
         wait_for(lambda h=host: read_at(hosts, h).returncode == 4, "no second cluster", pause_s=0.2)
     ids = {host: re.search(r"has the founding id (\w+)", text)[1] for host, text in rebuild(hosts).items()}
     assert ids[M1] != ids[M2] == ids[M3]
+
+
+def is_backup_newer(hosts, disabled):
+    """Compares as step 1 says. DISABLED is what that step has printed on a member."""
+    entry, term = re.search(r"entry (\d+), term (\d+)", hosts.must(M1, "copse verify %s/latest.jsonl" % BACKUPS)).groups()
+    return (int(term), int(entry)) > tuple(map(int, re.search(r"term (\d+), index (\d+)", disabled).groups()))
+
+
+def test_a_rebuild_shows_and_keeps_a_backup_that_is_newer_than_a_member(hosts):
+    clean(hosts)
+    hosts.type("set-up-plain")
+    write_to_all(hosts)
+    hosts.must(M1, "systemctl stop copse")
+    wait_for(lambda: hosts.has_worked(COMPUTER, "copse set /later 1"), "no write", pause_s=0.2)
+    back_up(hosts)
+    printed = rebuild(hosts)
+    assert is_backup_newer(hosts, printed[M1])
+    assert not (is_backup_newer(hosts, printed[M2]) and is_backup_newer(hosts, printed[M3]))
+    back_up(hosts)
+    assert "/later" not in hosts.must(M1, "cat %s/latest.jsonl" % BACKUPS)
+    assert "/later" in hosts.must(M1, "copse export --from %s/before-*/latest.jsonl /" % BACKUPS)
 
 
 def test_a_restore_keeps_the_later_backups_and_the_timer(hosts):
