@@ -1,6 +1,8 @@
 """For the parts of tools/try-systemd. They run as root on the machine `admin`, and reach the others through ssh."""
+import pathlib
 import shlex
 import subprocess
+import sys
 import time
 
 from lib.harness import wait_for
@@ -8,6 +10,12 @@ from lib.harness import wait_for
 MEMBERS = "m1", "m2", "m3"
 INSTALL = """tar -x -f /mnt/copse.tar.gz -C /usr/local --strip-components=1
 systemd-sysusers && systemd-tmpfiles --create copse.conf && systemctl daemon-reload"""
+
+# systemd notes here who has booted it. Every part imports this module, so none can run a command before this check.
+BOOTED_BY = pathlib.Path("/run/systemd/container")
+if not BOOTED_BY.exists() or BOOTED_BY.read_bytes().strip() != b"boot-machines":
+    sys.exit("This test runs only on the machines that tools/try-systemd boots. Anywhere else, it would change the computer itself, "
+             "and the real hosts that have the manual's addresses. Run tools/try-systemd.")
 
 
 def attempt(command):
