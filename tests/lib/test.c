@@ -99,6 +99,14 @@ static bool all_exist(char **words)
     return true;
 }
 
+/* Prints a dot as each case or round of a loop begins, because tests/driver stops a program that is
+ * silent for long. A line for each would push the output of a failure out of the end of the log. */
+static void show_progress(void)
+{
+    putchar('.');
+    fflush(stdout);
+}
+
 int main(int argc CP_UNUSED, char **argv)
 {
     char **words = argv + 1;
@@ -113,13 +121,16 @@ int main(int argc CP_UNUSED, char **argv)
             continue;
         TCase *tcase = tcase_create(file_of(test));
         tcase_set_timeout(tcase, CASE_TIMEOUT_S);
+        tcase_add_checked_fixture(tcase, show_progress, NULL);
         tcase_add_checked_fixture(tcase, test->setup, test->teardown);
         tcase_add_loop_test(tcase, &test->check, 0, test->times > 0 ? test->times : 1);
         suite_add_tcase(suite, tcase);
     }
 
     SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
+    srunner_run_all(runner, CK_SILENT);
+    putchar('\n');
+    srunner_print(runner, CK_ENV);
     bool passed = srunner_ntests_run(runner) > 0 && srunner_ntests_failed(runner) == 0;
     srunner_free(runner);
     return passed ? EXIT_SUCCESS : EXIT_FAILURE;
