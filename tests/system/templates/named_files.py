@@ -130,12 +130,13 @@ def test_a_single_template_is_refused(r):
 
 
 def test_limits_hold(r):
+    """On a busy machine, jq can need more than the default minute to print this much."""
     for _ in engines(r, ["jq"]):
         for text, message in [('range(32769) | [$file, tostring, "a", "1"]', "too large"),
                               ('range(33) | [$file, tostring, "x" * 1024 * 1024]', "too large"),
                               ('[$file, (range(101) | "d"), "1"]', "levels"), ('[$file, (range(100000) | "d"), "1"]', "levels")]:
             r.store({"t/each.jq": text})
-            r.fails(1, message, *PULL)
+            r.fails(1, message, "--command-timeout", "0", *PULL)
 
 
 def test_mistakes_in_jq(r):
