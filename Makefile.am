@@ -10,9 +10,13 @@ AM_LDFLAGS = -pthread $(WARN_LDFLAGS) $(HARD_LDFLAGS) $(SAN_CFLAGS) $(COV_CFLAGS
 # Make would try its built-in rules on each header of the system, which takes most of its time when little is to do.
 $(eval MAKEFLAGS += --no-builtin-rules)
 
-# A copy of a build directory would build and test the sources of the original.
-$(if $(subst $(realpath .),,$(or $(realpath $(abs_top_builddir)),gone)), \
+# A copy of a build directory would test the sources of the original.
+$(if $(shell test . -ef '$(abs_top_builddir)' || echo moved), \
 	$(error this directory was configured as $(abs_top_builddir). Run ./bootstrap build, or configure an empty directory))
+
+# Automake's rules print this command between single quotes, so its own would expose a parenthesis in its path to the shell.
+configured_automake = @AUTOMAKE@
+AUTOMAKE = $(subst ',",$(configured_automake))
 
 bin_PROGRAMS =
 # $(call in_tree,PATTERNS): the files of the source tree that match, so that a new one needs no line here.
@@ -81,10 +85,10 @@ BUILT_SOURCES =
 # A use of freed memory is found until 16 MB more are freed: with the 256 MB of the address sanitizer, much of the time
 # goes into new pages.
 AM_TESTS_ENVIRONMENT = \
-	TOP_SRCDIR='$(abs_top_srcdir)'; export TOP_SRCDIR; \
+	TOP_SRCDIR=$$(realpath '$(abs_top_srcdir)'); export TOP_SRCDIR; \
 	TOP_BUILDDIR='$(abs_top_builddir)'; export TOP_BUILDDIR; \
 	COPSE='$(abs_top_builddir)/src/copse$(EXEEXT)'; export COPSE; \
-	PYTHONPATH='$(abs_top_srcdir)/tests' PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
+	PYTHONPATH="$$TOP_SRCDIR/tests" PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
 	unset PYTHONOPTIMIZE; \
 	COPSE_SANITIZE='@enable_sanitize@'; export COPSE_SANITIZE; \
 	TESTS_SUITE='$(SUITE)'; export TESTS_SUITE;
@@ -158,7 +162,7 @@ sizes:
 coverage:
 if COVERAGE
 	-$(MAKE) $(AM_MAKEFLAGS) check
-	@GCOV='$(GCOV)' $(srcdir)/tools/coverage $(abs_top_builddir) $(abs_top_srcdir)
+	@GCOV='$(GCOV)' $(srcdir)/tools/coverage '$(abs_top_builddir)' '$(abspath $(srcdir))'
 else
 	@echo 'configure with --enable-coverage first'; exit 1
 endif

@@ -7,7 +7,7 @@ EXTRA_DIST += $(wildcard $(srcdir)/bench/*)
 bench: src/copse$(EXEEXT)
 	etcd=$$(command -v etcd) || echo 'etcd is not installed: copse alone' >&2; \
 	$(srcdir)/bench/bench $${etcd:+--server "etcd=$$etcd --enable-v2"} \
-		--server 'copse=$(abs_top_builddir)/src/copse$(EXEEXT) serve' --limits $(BENCH)
+		--server 'copse="$(abs_top_builddir)/src/copse$(EXEEXT)" serve' --limits $(BENCH)
 
 instructions: src/copse$(EXEEXT)
 	$(srcdir)/bench/instructions --copse src/copse$(EXEEXT)

@@ -28,7 +28,7 @@ EXTRA_DIST += src/README.md $(call files_in,*,*.[ch]) $(call files_in,*,*.def) $
 # source folders, so that it loses the object of a removed file.
 objects_in = $(patsubst %.c,%$2.$(OBJEXT),$(call files_in,$1,*.c))
 folders_in = $(sort $(dir $(call files_in,$1,*.c)))
-library = $(eval src/lib$1.a: $(call objects_in,$2,$3) $(addprefix $(abs_srcdir)/,$(call folders_in,$2))) \
+library = $(eval src/lib$1.a: $(call objects_in,$2,$3) $(addprefix $(srcdir)/,$(call folders_in,$2))) \
 	$(eval $(call objects_in,$2,$3): | $(addsuffix .dirstamp,$(call folders_in,$2)))
 libraries = $(foreach group,$(groups),$(call library,$(group),$(group))) \
 	$(call library,consensus_switches,cluster/consensus,-switches) $(call library,store_small,data/store,-small)
@@ -59,12 +59,12 @@ small_archives = src/libstore_small.a $(data_archives)
 UI_FILES = $(call files_in,api/ui/page,*)
 EXTRA_DIST += $(UI_FILES)
 src/api/ui/ui.$(OBJEXT): $(UI_FILES)
-src/api/ui/ui.$(OBJEXT): AM_CPPFLAGS += -DUI_DIR='"$(abs_top_srcdir)/src/api/ui/page/"'
+src/api/ui/ui.$(OBJEXT): AM_CPPFLAGS += -DUI_DIR='"$(srcdir)/src/api/ui/page/"'
 
 # The script that renders Jinja templates.
 EXTRA_DIST += src/deliver/templates/jinja.py
 src/deliver/templates/jinja.$(OBJEXT): src/deliver/templates/jinja.py
-src/deliver/templates/jinja.$(OBJEXT): AM_CPPFLAGS += -DJINJA_SCRIPT='"$(abs_top_srcdir)/src/deliver/templates/jinja.py"'
+src/deliver/templates/jinja.$(OBJEXT): AM_CPPFLAGS += -DJINJA_SCRIPT='"$(srcdir)/src/deliver/templates/jinja.py"'
 
 # Only the version report knows the commit. Its header is written only when that changes.
 src/commit.h: compile-again

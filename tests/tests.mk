@@ -12,7 +12,7 @@
 # $(call link,TARGET,PATTERNS,ARCHIVES,SUFFIX): TARGET has an object with that suffix for each C file that matches. It
 # also depends on the source folders, so that it loses the object of a removed file. A second call adds more files.
 link = $(call link_files,$1,$(call in_tree,$2),$3,$4)
-link_files = $(eval $1: $(2:.c=$4.$(OBJEXT)) $3 $(addprefix $(abs_srcdir)/,$(sort $(dir $2)))) \
+link_files = $(eval $1: $(2:.c=$4.$(OBJEXT)) $3 $(addprefix $(srcdir)/,$(sort $(dir $2)))) \
 	$(eval $(2:.c=$4.$(OBJEXT)): | $(addsuffix .dirstamp,$(sort $(dir $2))))
 # A program takes what it calls of tests/lib from this archive. For unit tests, that includes main.
 program = $(call link,$1,$2,tests/libtests.a $3,$4)$(eval programs += $1)

@@ -154,7 +154,7 @@ class Lan(contextlib.ExitStack):
                    "units/nginx": script_of(NGINX_UNIT)}
         for unit in pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd").glob("*.service.in"):
             scripts["units/" + re.split("[@.]", unit.name)[0]] = script_of(unit.read_text())
-        scripts["units/copse-unit"] = 'exec %s -S -I %s "$@"\n' % (sys.executable, pathlib.Path(__file__).with_name("server_unit.py"))
+        scripts["units/copse-unit"] = 'exec "%s" -S -I "%s" "$@"\n' % (sys.executable, pathlib.Path(__file__).with_name("server_unit.py"))
         scripts["units/copse"] = 'exec "$LAN/units/copse-unit" run copse "$2"\n'
         server_unit = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse.service.in").read_text()
         self.write("etc/systemd/system/copse.service", server_unit.replace("@bindir@", str(self.top / "bin")))

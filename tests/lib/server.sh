@@ -7,7 +7,6 @@
 
 [ $# = 0 ] || { echo "there is no case $1: the test runs as a whole" >&2; exit 1; }
 : "${TOP_SRCDIR:=$(cd "$(dirname "$0")/../.." && pwd)}"
-: "${SERVER:=${COPSE:?the program to test} serve}"
 passed=0 failed=0
 server_pid=
 work=$(mktemp -d)
@@ -18,6 +17,10 @@ server_cleanup() {
 }
 trap server_cleanup EXIT
 trap 'exit 1' HUP INT TERM
+
+# SERVER is split into words, so a link hides any spaces in the path of the program.
+[ -n "${SERVER:-}" ] || ln -rs "${COPSE:?the program to test}" "$work/copse"
+: "${SERVER:=$work/copse serve}"
 
 ok() { # WHAT: counts a test that held
     passed=$((passed + 1))

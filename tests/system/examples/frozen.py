@@ -16,7 +16,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 EXAMPLES = os.path.join(HERE, "..", "..", "..", "examples")
 # A client with little patience, which uses no other endpoints than those it is given.
 CLIENT = """#!/bin/sh
-exec %s --no-sync --timeout 400ms "$@"
+exec "%s" --no-sync --timeout 400ms "$@"
 """
 
 

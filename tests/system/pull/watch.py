@@ -127,7 +127,7 @@ def test_systemd_unit_is_ready_after_the_first_round():
         with Machine() as m, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             words = []
             for word in shlex.split(unit.split("\nExecStart=")[1].splitlines()[0]):
-                word = word.replace("@bindir@/copse", m.program).replace("/etc/copse/pull/%i", "web").replace("$$", "$")
+                word = word.replace("@bindir@/copse", shlex.quote(m.program)).replace("/etc/copse/pull/%i", "web").replace("$$", "$")
                 words += shlex.split(conf.get(word[1:], "")) if word == "$OPTIONS" else [conf.get(word[2:-1], "") if word[:2] == "${" else word]
             (m.home / "web.yaml").write_text("not: used" if conf else "key: /web\ndest: dest\nreload: " + reload)
             manager.bind(m.dir + "/notify")
