@@ -13,16 +13,16 @@
 #include <sys/types.h>
 
 struct lock_job {
-    pid_t pid;         /* of the command and its process group */
-    int signals;       /* readable: call lock_job_read_signals */
-    int terminal;      /* or -1 */
-    bool has_terminal; /* the process group is in the foreground */
-    bool had_children; /* we inherited children, which are no part of the job */
-    bool is_stopped;   /* until lock_job_continue */
-    bool is_signalled; /* the command was sent a signal, or died of one */
-    int end_signal;    /* the last one that the whole job got, or 0 */
-    bool has_ended;    /* the command itself */
-    int status;        /* then, as waitpid gives it */
+    pid_t pid;           /* of the command and its process group */
+    int signals;         /* readable: call lock_job_read_signals */
+    int terminal;        /* or -1 */
+    bool has_terminal;   /* the process group is in the foreground */
+    bool had_children;   /* we inherited children, which are no part of the job */
+    bool is_stopped;     /* until lock_job_continue */
+    bool is_signalled;   /* the command was sent a signal, or died of one */
+    int end_signal;      /* the last one that the whole job got, or 0 */
+    bool has_ended;      /* the command itself */
+    int status;          /* then, as waitpid gives it */
     bool died_of_ctrl_c; /* which only its own process group got */
     struct interrupt_witness witness;
     sigset_t mask_before;
