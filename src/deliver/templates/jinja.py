@@ -3,6 +3,7 @@
 copse contains this file, and runs it with whichever python3 the machine has. It needs only Python 3.6.
 """
 import ast
+import binascii
 import contextlib
 import functools
 import gc
@@ -22,11 +23,8 @@ HEADER_SWITCH = r"(trim_blocks|lstrip_blocks|keep_trailing_newline)\s*:\s*['\"]?
 HEADER_TEXT = r"((?:block|variable|comment)_(?:start|end)_string|line_(?:statement|comment)_prefix|newline_sequence)\s*:\s*('.+?'|\".+?\")"
 NUMBER_FILTERS = {"abs", "attr", "d", "default", "filesizeformat", "float", "int", "pprint", "round", "tojson"}
 READING_METHODS = {"copy", "count", "get", "index", "items", "keys", "values"}
-OF_ANSIBLE = re.compile(r"ansible\.[\w.]+|b64..code|basename|bool|combine|comment|dict2items|difference|dirname|flatten|(from|to|to_nice)_(json|yaml)"
+OF_ANSIBLE = re.compile(r"ansible\.[\w.]+|basename|bool|combine|comment|dict2items|difference|dirname|flatten|from_yaml|to_(nice_)?(json|yaml)"
                         r"|hash|intersect|ipaddr|mandatory|match|password_hash|quote|regex(_\w+)?|search|split|ternary|union|version(_compare)?|zip")
-REPLACEMENTS = {"from_json": "a key named *.json is parsed already, and a jq template has fromjson",
-                "from_yaml": "a key named *.yaml is parsed already",
-                "b64decode": "a jq template has @base64d", "b64encode": "a jq template has @base64"}
 
 gc.disable()  # it would only slow the imports down
 try:
@@ -101,6 +99,11 @@ def read_number(text: str) -> Any:
     number = WRITTEN[type(value)](value)
     number.text, number.value = text, value
     return number
+
+
+def read_json(text: str) -> Any:
+    """Python also knows NaN and Infinity, which are not JSON. int refuses them."""
+    return json.loads(text, parse_float=read_number, parse_int=read_number, parse_constant=int, object_pairs_hook=read_map)
 
 
 def write_json(value: Any, **options: Any) -> str:
@@ -249,6 +252,40 @@ def docker_link(value: Any, format: str = "{addr}:{port}") -> Any:
     return format.format(**parts.groupdict())
 
 
+def from_json(text: str) -> Any:
+    value = read_json(text.lstrip("\ufeff"))
+    if "\\u" in text:  # half a surrogate pair would otherwise fail only in the output, without a line
+        json.dumps(value, ensure_ascii=False).encode()
+    return value
+
+
+def b64decode(text: str) -> str:
+    text = re.sub(r"^\ufeff|[\r\n]", "", text)
+    if len(text) % 4 or not re.fullmatch(r"[A-Za-z0-9+/]*={0,2}", text):  # Python would skip other characters
+        raise ValueError
+    return binascii.a2b_base64(text).decode()
+
+
+def b64encode(text: str) -> str:
+    return binascii.b2a_base64(text.encode(), newline=False).decode()
+
+
+def converting(convert: Callable[[str], Any], form: str) -> Callable[[Any], Any]:
+    """Makes a filter whose errors show nothing of the value, which may be a secret."""
+    @functools.wraps(convert)
+    def call(value: Any) -> Any:
+        if not isinstance(value, (str, int, float, type(None), jinja2.Undefined)):
+            raise TypeError("{} takes text, not a {}".format(convert.__name__, type(value).__name__))
+        try:
+            # A key that holds true or null has arrived with a type. An undefined name fails in str.
+            return convert(json.dumps(value) if isinstance(value, (bool, type(None))) else str(value))
+        except UnicodeError:
+            raise ValueError(convert.__name__ + ": the content is not UTF-8") from None
+        except ValueError:
+            raise ValueError(convert.__name__ + ": the value is not " + form) from None
+    return call
+
+
 def read_header(text: str) -> Dict[str, Any]:
     """Reads what follows #jinja2: in a first line, such as `trim_blocks: True, variable_start_string: '[%'`."""
     settings = {}
@@ -291,7 +328,8 @@ def make_environment(**settings: Any) -> Any:
         extensions=["jinja2.ext.i18n", "jinja2.ext.do", "jinja2.ext.loopcontrols"], **settings)
     environment.settings = settings
     environment.globals["env"] = env
-    environment.filters.update(env=env, docker_link=docker_link)
+    environment.filters.update(env=env, docker_link=docker_link, from_json=converting(from_json, "JSON"),
+                               b64decode=converting(b64decode, "base64"), b64encode=converting(b64encode, "text"))
     environment.filters.update({name: taking_text(each) for name, each in environment.filters.items() if name not in NUMBER_FILTERS})
     is_iterable = environment.tests["iterable"]
     environment.tests.update({"in": is_in, "iterable": lambda value: not isinstance(value, Written) and is_iterable(value)})
@@ -315,7 +353,7 @@ def explain(error: Exception, name: str) -> str:
     missing = re.match(r"[Nn]o (filter|test) named '(.+?)'", reason)
     if missing and OF_ANSIBLE.fullmatch(missing[2]):
         remark += "; the {} {} is Ansible's, ".format(*missing.groups())
-        remark += "but " + REPLACEMENTS[missing[2]] if missing[2] in REPLACEMENTS else "and doc/from-confd.md says what to write instead"
+        remark += "but a key named *.yaml is parsed already" if missing[2] == "from_yaml" else "and doc/from-confd.md says what to write instead"
     print("{}: {}: {}".format(place, type(error).__name__, reason), file=sys.stderr, flush=True)
     return "{} {}".format([line for file, line in places if file == name][-1], remark)
 
@@ -366,7 +404,7 @@ def main() -> int:
     make_environment()  # a Jinja2 that is too old fails here
     gc.enable()
     send(b"ready\n")
-    values = json.loads(text.decode(), parse_float=read_number, parse_int=read_number, object_pairs_hook=read_map)
+    values = read_json(text.decode())
     with contextlib.closing(render_ahead(paths[1::2], values)) as ahead:
         for i, path in enumerate(paths):
             output = next(ahead, None) if i % 2 == 1 and len(paths) >= FORK_MIN_TEMPLATES else None

@@ -146,15 +146,37 @@ def test_the_filters_of_ansible_are_named_and_can_be_replaced(r):
     assert "Ansible" not in r.fails(6, "uper", *TEMPLATES)
 
 
-def test_the_error_names_what_replaces_a_decoding_filter(r):
+def test_the_error_names_what_replaces_from_yaml(r):
     needs_jinja()
-    needs("jq")
-    r.store({"v/app/x.json": '{"port": 80}', "v/json": '{"port": 81}', "v/encoded": "aGk="})
-    for name, advice in ("from_json", "a key named *.json is parsed already, and a jq template has fromjson"), ("b64decode", "@base64d"):
-        r.store({"t/a.j2": "{{ json|%s }}" % name})
-        r.fails(6, advice, "--template", "@/t", "@/v")
-    r.store({"t/a.j2": "{{ app['x.json'].port }}", "t/b.jq": "(.json | fromjson).port, (.encoded | @base64d)"})
-    assert r.delivered("--template", "@/t", "@/v") == {"a": b"80", "b": b"81\nhi\n"}
+    r.store({"v/app/x.yaml": "port: 80", "v/yaml": "port: 81", "t/a.j2": "{{ yaml|from_yaml }}"})
+    r.fails(6, "a key named *.yaml is parsed already", "--template", "@/t", "@/v")
+    r.store({"t/a.j2": "{{ app['x.yaml'].port }}"})
+    assert r.delivered("--template", "@/t", "@/v") == {"a": b"80"}
+
+
+def test_filters_read_json_and_base64(r):
+    needs_jinja()
+    values = {"web": '\ufeff{"v": 1.10, "items": {"443": "\\ud83d\\ude00"}}\r\n', "lines": "w6kg\r\nYQ==\n", "pin": 1234, "on": True}
+    wanted = {
+        "{% set w = web|from_json %}{{ w.v }} {{ w.v * 2 }} {{ w.items[443] }} {{ w.v|b64encode }}": "1.10 2.2 \U0001f600 MS4xMA==",
+        "{{ [pin, on, none, '[]']|map('from_json')|list }}": "[1234, True, None, []]",
+        "{{ lines|b64decode }} {{ 'é a'|b64encode }} <{{ ''|b64encode|b64decode }}>": "é a w6kgYQ== <>",
+        "{{ pin|b64encode|b64decode }} {{ on|b64encode|b64decode }} {{ ('a' * 90)|b64encode }}": "1234 true " + "YWFh" * 30,
+    }
+    assert rendered(r, json.dumps(values), wanted) == wanted
+
+
+def test_bad_input_of_a_filter_shows_the_line_and_no_value(r):
+    needs_jinja()
+    for value, use, message in [
+        ("{sesame", "v|from_json", "from_json: the value is not JSON"), ('["sesame", NaN]', "v|from_json", "the value is not JSON"),
+        ('"sesame\\ud800"', "v|from_json", "the content is not UTF-8"), ({"sesame": 1}, "v|b64encode", "b64encode takes text, not a dict"),
+        ("sesame", "v|b64decode", "b64decode: the value is not base64"), ("YQ==sesame==", "v|b64decode", "the value is not base64"),
+        ("sesame//", "v|b64decode", "b64decode: the content is not UTF-8"), ("sesame", "w|b64encode", "'w' is undefined"),
+    ]:
+        r.store({"a.yaml": json.dumps({"v": value}), "t/a.j2": "\n{{ %s }}" % use})
+        error = r.fails(6, message + "\n", *TEMPLATES)
+        assert "@/t/a.j2:2: " in error and "sesame" not in error
 
 
 def test_a_value_that_names_another_gets_a_warning(r):
