@@ -147,8 +147,10 @@ void way_back_merge(const struct way_back *way_back, const struct inputs *newest
     for (size_t i = 0; i < way_back->inputs->count; i++) {
         items[i] = way_back->inputs->items[i];
         for (size_t k = 0; is_live[i] && live != NULL && k < live->count; k++) {
-            if (span_eq(live->items[k].key, items[i].key))
+            if (span_eq(live->items[k].key, items[i].key)) {
                 items[i] = live->items[k];
+                break; /* a local template comes last, and its path may equal this key */
+            }
         }
     }
 }

@@ -75,6 +75,24 @@ int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct l
                : err_set(e, ERR_MALFORMED, "the listing of the server is no sorted tree");
 }
 
+void inputs_append(struct inputs *inputs, const struct inputs *more)
+{
+    for (size_t i = 0; inputs != NULL && more != NULL && i < more->count; i++) {
+        struct input input = more->items[i];
+        size_t count = input.content != NULL ? input.content->count : 0;
+
+        input.key = keep(inputs, input.key);
+        if (count > 0)
+            input.content = mem_dup(input.content, count * sizeof(*input.content));
+        for (size_t k = 0; k < count; k++) {
+            input.content[k].key = keep(inputs, input.content[k].key);
+            input.content[k].value = keep(inputs, input.content[k].value);
+        }
+        inputs->items = mem_realloc(inputs->items, (inputs->count + 1) * sizeof(input));
+        inputs->items[inputs->count++] = input;
+    }
+}
+
 void input_nodes_add(struct input_nodes *nodes, struct span key, struct span value, bool is_dir)
 {
     nodes->items = mem_grow(nodes->items, nodes->count, sizeof(*nodes->items));

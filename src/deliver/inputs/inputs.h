@@ -33,6 +33,8 @@ void inputs_free(struct inputs *inputs);
  * with ERR_USAGE for a damaged name, and with ERR_MALFORMED unless the nodes are a sorted tree. */
 int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct listing_node *nodes,
                size_t count, struct err *e) CP_MUST_CHECK;
+/* Adds copies of the inputs of `more` at the end. Does nothing if either is NULL. */
+void inputs_append(struct inputs *inputs, const struct inputs *more);
 
 /* The nodes of one input, in any order. It begins zeroed, and borrows the spans. */
 struct input_nodes {

@@ -128,13 +128,15 @@ static enum exit_status read_inputs(struct source *source, struct inputs *inputs
             source->server_index = rc == 0 ? tree.server_index : f->index;
         source->is_missing = rc != 0 && fail_is_missing(f) && inputs->count == 1;
         source->is_unreachable = rc == ERR_NET && f->code == 0;
-        if (rc != 0 && (!fail_is_missing(f) || source->is_missing)) {
+        if (rc != 0 && (!fail_is_missing(f) || (source->is_missing && !source->allows_missing))) {
             fail_explain(f, e);
             status = session_status_of(f);
         } else if ((rc = take_input(source, i, &tree, inputs, e)) != 0) {
             status = rc == ERR_USAGE ? EXIT_ARGUMENTS : EXIT_SERVER;
         }
     }
+    if (source->is_missing)
+        inputs->index = source->server_index;
     fetched_tree_fini(&tree);
     return status;
 }

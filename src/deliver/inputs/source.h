@@ -24,6 +24,7 @@ struct source {
     int wake_fd;              /* ends a wait while it is readable; -1: none */
     int cancel_fd;            /* makes a read fail while it is readable; -1: none */
     const char *trial_report; /* the key of this machine's report, if it takes part in trials */
+    bool allows_missing;      /* an only input may be missing, like one of several */
 
     /* Of the last read. */
     uint64_t server_index; /* of the last one that got a response; 0: none did */

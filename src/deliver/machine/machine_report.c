@@ -39,7 +39,8 @@ static const char *consequence(const struct machine *m)
         return m->rules.watches ? "went back, and is about to try the change once more"
                                 : "went back, and the next pull tries the change once more";
     return m->rules.watches
-               ? "went back, and refuses this change. Push a fix, or send SIGHUP to retry"
+               ? "went back, and refuses this change. Push a fix, or send SIGHUP to retry after a "
+                 "local fix"
                : "went back, and refuses this change until an input or an option changes";
 }
 

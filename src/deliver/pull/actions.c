@@ -86,12 +86,13 @@ static int find_way_back(struct actions *a, bool reads)
 static bool has_saved_inputs(const struct actions *a)
 {
     const struct recipe *recipe = &a->settings->recipe;
-    const struct inputs *saved = a->way_back.inputs;
-    bool fits = saved != NULL && saved->count == recipe->count;
+    const struct inputs *saved = a->way_back.inputs, *local = recipe->local_template;
+    bool fits = saved != NULL && saved->count == recipe->count + (local != NULL);
 
     for (size_t i = 0; fits && i < recipe->count; i++)
         fits = span_eq(saved->items[i].key, span_of(recipe->keys[i]));
-    return fits;
+    return fits &&
+           (local == NULL || span_eq(saved->items[recipe->template].key, local->items[0].key));
 }
 
 /* The rendering is of the proven version. Its files can be compared with the saved ones only for

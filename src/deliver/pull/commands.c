@@ -41,13 +41,14 @@ static const struct option_group pull_steps[] = {
 const struct ctl_command pull_commands[] = {
     {.name = "pull",
      .text = "write keys to a file or directory, check it, and reload a service",
-     .arguments = "<key> <dest>",
+     .arguments = "[key] <dest>",
      .description =
          "Writes a value as a file, or a directory of keys as a directory, and replaces <dest> in\n"
-         "   one step. With --format, --render or --template, the destination - prints the "
+         "   one step. With --format, --render or a template, the destination - prints the "
          "result.\n"
          "   --watch reports an edit by hand, but keeps it until the next change. SIGHUP undoes "
-         "it.",
+         "it.\n"
+         "   SIGHUP also reads --local-template again. If that gets only --live data, omit <key>.",
      .examples = {"pull /site/app.yaml app.yaml",
                   "pull --watch --reload 'systemctl reload app' /site/app.yaml app.yaml"},
      DEFS(pull_options),

@@ -135,6 +135,9 @@ static enum exit_status read_with_trial(struct link *l, struct link_news *news)
     if (l->offer.id != 0)
         news->trial = trial_inputs_apply(news->real, &l->offer, &e);
     link_log_once(l->settings->dest, &l->trial_error, &e);
+    /* Only now, so that a trial cannot take the template's path for a key, and change it. */
+    inputs_append(news->real, l->settings->recipe.local_template);
+    inputs_append(news->trial, l->settings->recipe.local_template);
     return EXIT_FINE;
 }
 
@@ -343,6 +346,7 @@ int link_start(struct link *l, struct session *s, const struct pull_settings *se
     }
     source_init(&l->source, s, (const char *const *)settings->recipe.keys, settings->recipe.count);
     buf_span(&l->source.at, buf_as_span(&settings->at));
+    l->source.allows_missing = settings->recipe.is_live[0];
     l->source.wake_fd = l->orders.wake_fd;
     l->source.cancel_fd = l->cancel_fd;
     l->source.trial_report = watches ? settings->report : NULL;

@@ -112,9 +112,11 @@ static enum exit_status print_once(struct setup *setup)
 
     source_init(&source, &setup->session, (const char *const *)recipe->keys, recipe->count);
     buf_span(&source.at, buf_as_span(&setup->settings.at));
+    source.allows_missing = recipe->is_live[0];
 
     enum exit_status status = source_read(&source, &inputs, &e);
 
+    inputs_append(inputs, recipe->local_template);
     if (status == EXIT_FINE)
         status = render_run(&renderer, inputs, &rendering, &e);
     if (status != EXIT_FINE)
@@ -181,13 +183,19 @@ static bool start_agent(struct pull *p, struct setup *setup)
     return agent_start(&p->agent, &setup->session, is_first && p->systemd.fd >= 0);
 }
 
+static bool setup_is_equal(const struct setup *a, const struct setup *b)
+{
+    return span_eq(buf_as_span(&a->file.text), buf_as_span(&b->file.text)) &&
+           span_eq(buf_as_span(&a->file.host), buf_as_span(&b->file.host)) &&
+           local_template_is_equal(a->settings.recipe.local_template,
+                                   b->settings.recipe.local_template);
+}
+
 /* Settings that do not work leave the old ones in use. Returns false if those fail, too. */
 static bool reload_settings(struct pull *p)
 {
     struct setup *next = setup_read(p);
-    bool is_same = next != NULL &&
-                   span_eq(buf_as_span(&next->file.text), buf_as_span(&p->setup->file.text)) &&
-                   span_eq(buf_as_span(&next->file.host), buf_as_span(&p->setup->file.host));
+    bool is_same = next != NULL && setup_is_equal(next, p->setup);
     bool is_running = true, is_taken = false;
 
     if (next != NULL && !is_same && !next->settings.rules.watches) {

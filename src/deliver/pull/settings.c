@@ -12,6 +12,7 @@
 
 #define TIME_MAX_S       86400
 #define HEARTBEAT_MIN_MS 100
+#define USAGE            "usage: copse pull [options] KEY DEST"
 
 /* Given, and not as --name=false. */
 static bool is_on(const struct opts *o, const char *name)
@@ -131,11 +132,19 @@ static uint64_t hash_options(const struct opts *o)
 
 enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *out)
 {
+    struct recipe *recipe = &out->recipe;
+    size_t keys = o->args_count > 1 || recipe_needs_key(o) ? 1 : 0;
     struct err e;
 
-    if (o->args_count != 2 || o->args[0][0] == '\0' || o->args[1][0] == '\0')
-        return session_refuse("usage: copse pull [options] KEY DEST");
-    out->dest = o->args[1];
+    if (o->args_count != keys + 1 || o->args[0][0] == '\0' || o->args[keys][0] == '\0')
+        return session_refuse(opts_get(o, "local-template")->set ? USAGE RECIPE_KEY_HINT : USAGE);
+    out->dest = o->args[keys];
+    /* A misspelt option after an only argument would turn that into KEY. */
+    if (!recipe_needs_key(o) && out->dest[0] == '-' && out->dest[1] != '\0' &&
+        o->dashes_at > keys) {
+        content_refuse(span_of(out->dest), "unknown option; if it is DEST, put ./ before it", &e);
+        return session_refuse(e.text);
+    }
     out->report = opts_get(o, "report")->text;
     out->health = opts_get(o, "health")->text;
     out->prints = strcmp(out->dest, "-") == 0;
@@ -154,12 +163,15 @@ enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *
         .options = hash_options(o),
     };
     if (check_combinations(o, out, &e) != 0 ||
-        recipe_read(o, o->args[0], out->prints, &out->recipe, &e) != 0 ||
-        delivery_settings_read(o, out->dest, out->recipe.decrypt != NULL, &out->delivery, &e) !=
+        recipe_read(o, keys > 0 ? o->args[0] : NULL, out->prints, recipe, &e) != 0 ||
+        local_template_check_dest(recipe->local_template, out->prints ? NULL : out->dest, &e) !=
             0 ||
+        delivery_settings_read(o, out->dest, recipe->decrypt != NULL, &out->delivery, &e) != 0 ||
         read_own_keys(o, out, &e) != 0)
         return session_refuse(e.text);
-    out->template = out->recipe.has_template ? out->recipe.keys[out->recipe.template] : NULL;
+    if (recipe->has_template)
+        out->template = recipe->local_template != NULL ? recipe->template_as_given
+                                                       : recipe->keys[recipe->template];
     out->rules.checks_in_place = out->delivery.checks_in_place;
     return when_option(o, "at", &out->at);
 }

@@ -9,6 +9,7 @@
 #include "client/common/host_name.h"
 #include "deliver/document/read.h"
 #include "deliver/pull/commands.h"
+#include "deliver/templates/recipe.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -224,9 +225,15 @@ static bool take_all(struct settings_file *file)
             return false;
     }
     d->place.line = 0;
-    if (needs_arguments(file) &&
-        (file->key == NULL || (file->dest == NULL && !file->is_for_render)))
-        return document_refuse(d, "%s is missing", arguments[file->key != NULL]);
+    if (needs_arguments(file) && file->key == NULL && recipe_needs_key(&file->own))
+        return document_refuse(d, "key is missing");
+    if (file->is_for_render)
+        return true;
+    /* One argument would pass as the destination, and the file's key would be dropped. */
+    if (file->own.args_count == 1 && !recipe_needs_key(&file->own))
+        return document_refuse(d, "with a settings file, give both KEY and DEST, or neither");
+    if (needs_arguments(file) && file->dest == NULL)
+        return document_refuse(d, "dest is missing");
     return true;
 }
 
@@ -266,12 +273,13 @@ int settings_file_read(struct settings_file *out, const struct opts *global, con
 
     int rc = read_file(out, e);
 
-    if (rc == 0 && out->key != NULL) {
+    if (rc == 0 && out->dest != NULL) {
         const char *args[] = {out->key, out->dest};
+        size_t first = out->key != NULL ? 0 : 1;
 
         mem_free(out->own.args);
-        out->own.args = mem_dup(args, sizeof(args));
-        out->own.args_count = CP_COUNT(args);
+        out->own.args_count = CP_COUNT(args) - first;
+        out->own.args = mem_dup(args + first, out->own.args_count * sizeof(*args));
     }
     return rc;
 }

@@ -45,7 +45,8 @@ static int check_options(const struct opts *o, struct err *e)
 
 static int read_options(struct job *job, struct session *s, const struct opts *line, struct err *e)
 {
-    size_t keys = opts_get(line, "config-file")->set ? 0 : 1;
+    bool omits_key = line->args_count == 0 && !recipe_needs_key(line);
+    size_t keys = opts_get(line, "config-file")->set || omits_key ? 0 : 1;
     const char *out = line->args_count > keys ? line->args[keys] : NULL;
     const struct opts *o = job->options = &job->file.own;
 
@@ -53,7 +54,8 @@ static int read_options(struct job *job, struct session *s, const struct opts *l
         (keys > 0 && line->args[0][0] == '\0') || (out != NULL && out[0] == '\0'))
         return err_set(e, ERR_USAGE,
                        "give a key or a settings file: copse render [options] KEY [OUT], or copse "
-                       "render --config-file FILE [options] [OUT]");
+                       "render --config-file FILE [options] [OUT]%s",
+                       opts_get(line, "local-template")->set ? RECIPE_KEY_HINT : "");
     if (strcmp(s->output, "simple") != 0)
         return err_set(e, ERR_USAGE, "render has no --output; --format json makes JSON");
     if (out != NULL && strcmp(out, "-") == 0)
@@ -67,6 +69,7 @@ static int read_options(struct job *job, struct session *s, const struct opts *l
         job->recipe.hides_secrets = job->recipe.decrypt != NULL;
     }
     if (delivery_settings_read(o, out, job->recipe.decrypt != NULL, &job->output, e) != 0 ||
+        local_template_check_dest(job->recipe.local_template, out, e) != 0 ||
         (out != NULL && render_output_check_path(out, e) != 0))
         return ERR_USAGE;
     return local_inputs_read(s, o, &job->recipe, &job->local, e);
@@ -139,6 +142,8 @@ static enum exit_status read_inputs(struct job *job, struct session *s)
         if (set_input(job, i, is_fetched ? fetched->items[next++].content : NULL, &e) != 0)
             status = session_fail_text(e.text, EXIT_ARGUMENTS);
     }
+    inputs_append(job->pushed, recipe->local_template);
+    inputs_append(job->stored, recipe->local_template);
     inputs_free(fetched);
     return status;
 }
@@ -293,7 +298,8 @@ const struct ctl_command render_commands[] = {
      .description =
          "Prints the files, or writes them to <out>, which must be missing or an empty directory.\n"
          "   With --config-file, the only argument is <out>. It decrypts only with\n"
-         "   --decrypt on the command line.",
+         "   --decrypt on the command line. If --local-template gets only --live data,\n"
+         "   give no argument.",
      .examples = {"render --format env --from web.yaml=/web /web",
                   "render --config-file repo/pull/web.yaml --host lb2 --from repo=/cfg --diff"},
      DEFS(render_options),

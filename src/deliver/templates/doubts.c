@@ -146,7 +146,7 @@ void doubts_of_references(const struct recipe *recipe, struct document *d)
     top.nodes = document_sort_children(d->nodes, &top.count);
     for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
         bool is_template =
-            recipe->has_template &&
+            recipe->has_template && recipe->local_template == NULL &&
             key_path_is_within(node->place.origin, span_of(recipe->keys[recipe->template]));
 
         if (!is_template && has_reference(&top, node))

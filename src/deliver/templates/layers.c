@@ -413,7 +413,8 @@ enum exit_status layers_read_templates(const struct recipe *recipe, const struct
     if (input->content == NULL) {
         content_refuse(input->key, "the key of --template is missing", e);
         if (access(recipe->template_as_given, F_OK) == 0)
-            err_add(e, "; a template is a key, not a local file, so push it first");
+            err_add(e, "; a template is a key, not a local file, so push it first, or use "
+                       "--local-template");
         return EXIT_SERVER;
     }
     return conclude(&l, add_content(&l, input->content, plain_name(&l, input->content)) &&

@@ -60,7 +60,7 @@ static int make_optional(struct recipe *r, const char *word, struct err *e)
         if (r->layers[i].input == input)
             is_layer = r->layers[i].is_optional = true;
     }
-    if (!is_layer || word[0] == '\0' || r->layers_count == 1)
+    if (!is_layer || word[0] == '\0' || (r->layers_count == 1 && !r->layers[0].is_live))
         return err_set(e, ERR_USAGE, "--optional \"%s\": no --layer or --live has that key", word);
     return 0;
 }
@@ -73,7 +73,8 @@ static int read_layers(const struct opts *o, const char *key, struct recipe *r, 
 
     if (layers->items_count + live->items_count > RECIPE_LAYERS_MAX)
         return err_set(e, ERR_USAGE, "too many layers: the limit is %d", RECIPE_LAYERS_MAX);
-    r->layers[r->layers_count++] = (struct recipe_layer){.input = add_key(r, key, false)};
+    if (key != NULL)
+        r->layers[r->layers_count++] = (struct recipe_layer){.input = add_key(r, key, false)};
     for (size_t i = 0; rc == 0 && i < layers->items_count; i++)
         rc = add_layer(r, layers->items[i], false, e);
     for (size_t i = 0; rc == 0 && i < live->items_count; i++)
@@ -100,15 +101,27 @@ static int read_shared(const struct opts *o, const char *key, struct recipe *out
     return read_layers(o, key, out, e);
 }
 
-static int read_template(const char *key, struct recipe *out, struct err *e)
+const char *recipe_template_option(const struct recipe *recipe)
 {
-    if (key == NULL)
+    return recipe->local_template != NULL ? "--local-template" : "--template";
+}
+
+static int read_template(const struct opts *o, struct recipe *out, struct err *e)
+{
+    const char *key = opts_get(o, "template")->text, *path = opts_get(o, "local-template")->text;
+
+    if (key == NULL && path == NULL)
         return 0;
+    if (key != NULL && path != NULL)
+        return err_set(e, ERR_USAGE, "--template and --local-template exclude each other");
+    if (path != NULL && local_template_read(path, &out->local_template, e) != 0)
+        return ERR_USAGE;
     if (out->typing == RECIPE_STRINGS)
-        return err_set(e, ERR_USAGE, "--template and --typed=false exclude each other");
+        return err_set(e, ERR_USAGE, "%s and --typed=false exclude each other",
+                       recipe_template_option(out));
     out->has_template = true;
-    out->template_as_given = key;
-    out->template = add_key(out, key, false);
+    out->template_as_given = key != NULL ? key : path;
+    out->template = key != NULL ? add_key(out, key, false) : out->count;
     out->typing = RECIPE_TYPED;
     return 0;
 }
@@ -119,7 +132,7 @@ static int read_format(const char *text, struct recipe *out, struct err *e)
 
     if (text[0] != '\0' && renders)
         return err_set(e, ERR_USAGE, "--format and %s exclude each other",
-                       out->has_template ? "--template" : "--render");
+                       out->has_template ? recipe_template_option(out) : "--render");
     if (strcmp(text, "json") == 0 || renders)
         out->format = RECIPE_JSON;
     else if (strcmp(text, "env") == 0)
@@ -138,11 +151,16 @@ static int read_format(const char *text, struct recipe *out, struct err *e)
     return 0;
 }
 
+bool recipe_needs_key(const struct opts *o)
+{
+    return !opts_get(o, "local-template")->set || opts_get(o, "live")->items_count == 0 ||
+           opts_get(o, "layer")->items_count > 0;
+}
+
 int recipe_read(const struct opts *o, const char *key, bool prints, struct recipe *out,
                 struct err *e)
 {
-    if (read_shared(o, key, out, e) != 0 ||
-        read_template(opts_get(o, "template")->text, out, e) != 0)
+    if (read_shared(o, key, out, e) != 0 || read_template(o, out, e) != 0)
         return ERR_USAGE;
     out->prints = prints;
     out->reports_output = opts_flag(o, "report-output");
@@ -162,4 +180,5 @@ void recipe_fini(struct recipe *recipe)
 {
     for (size_t i = 0; i < recipe->count; i++)
         mem_free(recipe->keys[i]);
+    inputs_free(recipe->local_template);
 }

@@ -342,9 +342,12 @@ static enum exit_status add_named_files(struct job *job, const struct engine *en
                                     recipe->decrypt != NULL && !recipe->hides_secrets};
 
     /* Otherwise the values would decide whether the destination is a file or a directory. */
-    if (job->top->kind != DOCUMENT_MAP)
-        return refuse(job, "this template names its own files; put it into a directory, and give "
-                           "that directory to --template");
+    if (job->top->kind != DOCUMENT_MAP) {
+        refuse(job, "this template names its own files; put it into a directory, and give "
+                    "that directory to ");
+        err_add(job->e, recipe_template_option(recipe));
+        return EXIT_ARGUMENTS;
+    }
 
     bool good = named_files_read(&files, output);
 

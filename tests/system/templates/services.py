@@ -3,6 +3,7 @@
 """services.py [TEST...] - a repository reaches real programs: nginx, HAProxy and Prometheus."""
 import json
 import os
+import signal
 import ssl
 import subprocess
 import sys
@@ -38,6 +39,13 @@ EACH_SITE = """{% for name, text in sites.items() %}
 server { listen 127.0.0.1:{{ port }}; server_name {{ name }}; return 200 {{ text }}; }
 {% endcall %}
 {% endfor %}
+"""
+UPSTREAM = """upstream web { {% for b in backends.values() %}server 127.0.0.1:{{ (b|from_json).port }}; {% endfor %}}
+server {
+    listen 127.0.0.1:PORT;
+    location / { return 200 "up: {{ backends|join(' ') }}"; }
+    location /version { proxy_pass http://web; }
+}
 """
 PULL_YAML = """key: /cfg/defaults.yaml
 layer: [/cfg/prod.yaml, /cfg/hosts/lb2.yaml]
@@ -132,6 +140,44 @@ def test_nginx_gets_a_file_for_each_site():
                 r.store({"v/sites/d.example": "too many words"})
                 pull.says("check command exited with status 1")
         assert sorted(content(r.dest)) == ["a.example.conf", "c.example.conf"] and content(r.home / "reloads") == b"\n"
+
+
+def test_nginx_follows_registered_backends_with_a_local_template():
+    needs("nginx", "j2")
+    with Member() as m:
+        r, port = Repository(m), free_port()
+        web, nginx = Client("http://127.0.0.1:%d" % port), 'nginx -e stderr -p "$PWD" -c nginx.conf'
+        template, good = r.home / "upstream.j2", UPSTREAM.replace("PORT", str(port))
+        words = "--local-template", "upstream.j2", "--live", "backends=/services/web"
+
+        def register(name):
+            return Background(m.ctl_words("register", "/services/web/" + name, json.dumps({"port": m.port})))
+
+        def answers(text):
+            wait_for(lambda: web.try_ask("GET", "/").body == text, "nginx does not answer %r" % text)
+
+        def edit(text):
+            template.write_text(text)
+            pull.send_signal(signal.SIGHUP)
+        template.write_text(good)
+        (r.home / "nginx.conf").write_text(NGINX_CONF.replace("site/*.conf", "dest"))
+        with register("a"):
+            wait_for(lambda: m.get("/services/web/a"), "no backend")
+            r.delivered(*words)
+            with Background(["sh", "-c", "exec " + nginx], cwd=r.home):
+                answers(b"up: a")
+                assert web.ask("GET", "/version").json == m.read("/version")
+                with r.watch(*words, "--check", nginx + " -t", "--reload", nginx + " -s reload", "--health", "! grep -q down: dest",
+                             "--bake", "0") as pull:
+                    pull.says("dest: index")
+                    for text, error in (good + "nonsense;", "check command exited"), (good.replace("up:", "down:"), "refuses this change"):
+                        edit(text)
+                        pull.says(error)
+                        with register("b"):
+                            answers(b"up: a b")
+                        answers(b"up: a")
+                    edit(good.replace("up:", "alive:"))
+                    answers(b"alive: a")
 
 
 def test_haproxy_with_jq():

@@ -91,7 +91,7 @@ def test_a_local_template_must_be_pushed_first(r):
     words = *SHELL, "--template", "./local.j2", "@/a.yaml"
     assert "push" not in r.fails(4, "the key of --template is missing", *words)
     (r.home / "local.j2").write_text("echo a")
-    r.fails(4, "is missing; a template is a key, not a local file, so push it first", *words)
+    r.fails(4, "is missing; a template is a key, not a local file, so push it first, or use --local-template", *words)
     r.ctl("push", "local.j2", "/local.j2")
     assert r.delivered(*words) == b"a\n"
 

@@ -1,0 +1,92 @@
+#include "deliver/templates/local_template.h"
+
+#include "base/json/jsonw.h"
+#include "base/mem.h"
+#include "client/tree/key_path.h"
+#include "deliver/checkout/read_path.h"
+
+#include <libgen.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+/* A key has no final slash, and only the root has a single character. The caller frees it. */
+static char *key_of(const char *path)
+{
+    int bytes = (int)strlen(path);
+
+    while (bytes > 1 && path[bytes - 1] == '/')
+        bytes--;
+    return mem_printf("%s%.*s", bytes == 1 && path[0] != '/' ? "./" : "", bytes, path);
+}
+
+static bool read_files(const char *key, struct document *files, struct inputs **out)
+{
+    const struct read_path source = {.path = key,
+                                     .key = key,
+                                     .format = "raw",
+                                     .selection = READ_PATH_ALL,
+                                     .follows_links = true};
+
+    if (!read_path(&source, files))
+        return false;
+    *out = inputs_new(1);
+
+    struct content *top = content_from_document(files->nodes, span_of(key), &files->texts);
+
+    (*out)->items[0] = (struct input){.key = top->key, .content = top};
+    (*out)->texts = files->texts;
+    files->texts = (struct text_store){0};
+    return true;
+}
+
+int local_template_read(const char *path, struct inputs **out, struct err *e)
+{
+    struct stat status;
+
+    if (!jsonw_is_utf8(span_of(path))) /* it goes into the report */
+        return err_set(e, ERR_USAGE, "--local-template must be UTF-8");
+    /* Reading a pipe again at SIGHUP could block for ever. */
+    if (stat(path, &status) == 0 && !S_ISREG(status.st_mode) && !S_ISDIR(status.st_mode))
+        return err_set(e, ERR_USAGE, "--local-template must be a regular file or a directory");
+
+    struct document files = {0};
+    char *key = key_of(path);
+    int rc = read_files(key, &files, out)
+                 ? 0
+                 : err_set(e, ERR_USAGE, "--local-template %s", buf_cstr(&files.error));
+
+    document_fini(&files);
+    mem_free(key);
+    return rc;
+}
+
+int local_template_check_dest(const struct inputs *template, const char *dest, struct err *e)
+{
+    if (template == NULL || dest == NULL)
+        return 0;
+
+    const struct content *top = template->items[0].content;
+    char real_dest[PATH_MAX], real[PATH_MAX], *copy = mem_strdup(dest);
+    bool exists = realpath(dest, real_dest) != NULL || realpath(dirname(copy), real_dest) != NULL;
+    int rc = 0;
+
+    /* Each part of a directory may be a link to somewhere else. */
+    for (size_t i = 0; exists && rc == 0 && i < top->count; i++) {
+        char *path = mem_printf("%.*s", (int)top[i].key.len, top[i].key.ptr);
+
+        if (realpath(path, real) != NULL && key_path_is_within(span_of(real_dest), span_of(real)))
+            rc = content_refuse(span_of(dest), "the destination must be outside --local-template",
+                                e);
+        mem_free(path);
+    }
+    mem_free(copy);
+    return rc;
+}
+
+bool local_template_is_equal(const struct inputs *a, const struct inputs *b)
+{
+    if (a == NULL || b == NULL)
+        return a == b;
+    return content_is_equal(a->items[0].content, b->items[0].content);
+}
