@@ -14,7 +14,8 @@
 
 void listen_keep_alive(int fd)
 {
-    int on = 0, idle_s = 60, interval_s = 15;
+    /* As in etcd. Some NATs forget a connection that was idle for a minute. */
+    int on = 0, idle_s = 30, interval_s = 15;
     socklen_t len = sizeof(on);
 
     if (getsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, &len) == 0 && on != 0)
