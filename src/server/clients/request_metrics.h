@@ -6,7 +6,7 @@
 #include "base/metric.h"
 
 /* Statuses a reply may have, and one place for those that are not listed. */
-#define METRICS_STATUSES 26
+#define METRICS_STATUSES 27
 
 struct request_metrics {
     /* the worker writes, relaxed */

@@ -83,6 +83,14 @@ def test_figures_follow_requests():
         assert abs(time.time() - after["process_start_time_seconds", None]) < 3600
 
 
+def test_not_modified_is_named():
+    with Member() as s:
+        s.put("/k")
+        tag = s.ask("GET", "/v2/keys/k?raw").headers["ETag"]
+        assert s.ask("GET", "/v2/keys/k?raw", headers={"If-None-Match": tag}).status == 304
+        assert scrape(s)["copse_http_replies_total", 'code="304"'] == 1
+
+
 def test_refused_hosts_are_named():
     with Member("--host-whitelist", "127.0.0.1") as s:
         assert s.ask("GET", "/v2/keys/", headers={"Host": "evil.example"})[0] == 421
