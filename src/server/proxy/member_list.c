@@ -175,10 +175,16 @@ static void on_done(struct call *c)
     a->cluster_id = call_header_number(c, "X-Etcd-Cluster-Id", 16);
     if (c->result != CURLE_OK || call_status(c) != 200 ||
         remote_members_parse(a->roster, buf_as_span(&c->body), a->cluster_id, &e) != 0) {
+        char *advice = mem_printf("check that this member runs and its peer URL is reachable. If "
+                                  "all members have moved, remove %s/proxy, and restart with "
+                                  "--proxy and their new peer URLs",
+                                  l->conf.data_dir);
+
         log_seldom(LOG_WARN, "proxy.no_member_list", LOG_S("url", l->peers->all[a - l->asked].url),
                    LOG_I("status", call_status(c)),
                    LOG_S("error", c->result != CURLE_OK ? call_error(c) : e.text),
-                   LOG_S("do", "check that this member runs and its peer URL is reachable"));
+                   LOG_S("do", advice));
+        mem_free(advice);
         drop_roster(a);
     }
     if (a->roster != NULL && l->cluster.id != 0 && member_list_accepts(l, c))
