@@ -152,6 +152,7 @@ static enum exit_status read_key_waiting(struct session *s, const struct opts *o
     if (status != EXIT_FINE)
         return status;
     client_limit_time(&s->client, opts_int(o, "wait"));
+    s->client.wait_end_ns = s->client.limit_ns;
     if (await_key(s, o, o->args[0], out))
         return EXIT_FINE;
     s->client.limit_ns = 0;

@@ -13,6 +13,8 @@
 
 /* Then the lock is worth a try even without an event: the cluster may have lost its data. */
 #define TRY_AGAIN_NS (60 * (uint64_t)NS_PER_S)
+/* The client follows the members only between two requests. */
+#define ROUND_MAX_NS (30 * NS_PER_S)
 
 struct waiting {
     struct session *session;
@@ -111,6 +113,7 @@ static void wait_for_end(struct waiting *w, uint64_t index)
 {
     struct client *c = &w->session->client;
     uint64_t again_ns = clock_mono_ns(&clock_system) + TRY_AGAIN_NS;
+    int64_t round_ns = w->ttl_ns < ROUND_MAX_NS ? w->ttl_ns : ROUND_MAX_NS;
     bool gone = false;
 
     for (uint64_t next = index + 1; !gone && !is_over(w);) {
@@ -118,7 +121,7 @@ static void wait_for_end(struct waiting *w, uint64_t index)
         struct fail f = {0};
         bool empty = false;
 
-        client_start_clock(c, w->has_end && left_ns(w) < w->ttl_ns ? left_ns(w) : w->ttl_ns);
+        client_start_clock(c, w->has_end && left_ns(w) < round_ns ? left_ns(w) : round_ns);
         if (key_request_wait(w->session, w->key, false, next, &e, &empty, &f) == 0) {
             gone = strcmp(e.action, "delete") == 0 || strcmp(e.action, "expire") == 0 ||
                    strcmp(e.action, "compareAndDelete") == 0;
@@ -177,6 +180,7 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
     size_t unanswered = 0;
 
     w.end_ns = clock_mono_ns(&clock_system) + (uint64_t)wait_ns;
+    s->client.wait_end_ns = w.has_end ? w.end_ns : 0;
     do {
         fail_clear(&f);
         session_start_clock(s);
@@ -201,6 +205,7 @@ enum exit_status wait_for_lock(struct session *s, const struct opts *o, struct l
     } while (status == EXIT_LOCK_BUSY &&
              (!is_over(&w) || (wait_ns == 0 && fail_may_have_changed(&f) &&
                                ++unanswered < s->client.endpoints.count)));
+    s->client.wait_end_ns = 0;
     if (status == EXIT_LOCK_BUSY)
         status = give_up(&w, wait_ns, &f);
     fail_fini(&f);

@@ -230,8 +230,7 @@ static void wait_for_renewal(struct registration *r, const int *fds, size_t coun
     case LEASE_RENEWED:
         if (r->told != OBSTACLE_NONE)
             tell_registered(r);
-        if (!opts_flag(r->session->global, "no-sync"))
-            lease_follow_members(&r->lease);
+        lease_follow_members(&r->lease);
         break;
     case LEASE_FAILED:
         if (!lease_has_other(&r->lease))

@@ -400,7 +400,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
         warn_of_timeout(s);
     if (wait_ns > 0)
         client_limit_time(&s->client, wait_ns);
-    w.stream.deadline_ns = s->client.limit_ns;
+    w.stream.deadline_ns = s->client.wait_end_ns = s->client.limit_ns;
     s->client.spreads = true;
 
     struct directory_check *check = NULL;

@@ -104,15 +104,18 @@ static enum line_kind kind_of(const struct event_reply *e)
     return strcmp(e->action, "get") == 0 ? LINE_STATE : LINE_CHANGE;
 }
 
-/* Fails at FAIL_BEGUN if the connection is lost. */
-static int read_line(const struct client *client, struct change_stream *c, struct span *line,
-                     struct fail *f)
+/* Fails at FAIL_BEGUN if the connection is lost. It looks at the members when that is due, and not at
+ * the next line, because one event would then make many watchers ask together. */
+static int read_line(struct session *s, struct change_stream *c, struct span *line, struct fail *f)
 {
     uint64_t end_ns = c->deadline_ns > 0 ? c->deadline_ns : UINT64_MAX;
-    uint64_t silence_ns = silence_max_ns(client, c);
+    uint64_t silence_ns = silence_max_ns(&s->client, c);
 
     for (;;) { /* a long line may keep arriving */
-        int rc = http_read_line(&c->reply, num_min(c->reply.heard_ns + silence_ns, end_ns), line, f);
+        session_follow_members(s);
+
+        uint64_t wake_ns = num_min(c->reply.heard_ns + silence_ns, s->client.follow_ns);
+        int rc = http_read_line(&c->reply, num_min(wake_ns, end_ns), line, f);
 
         if (rc == 0 || f->cause == FAIL_WOKEN)
             return rc;
@@ -135,11 +138,9 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
 
     *out = (struct change_line){.kind = LINE_SYNC};
     fail_clear(f);
-    if (s->client.is_lasting)
-        session_follow_members(s);
 
     int rc = is_polled ? polled_changes_next(s, &c->polled, &out->event, f)
-                       : read_line(&s->client, c, &line, f);
+                       : read_line(s, c, &line, f);
 
     if (!is_polled && rc != 0 && f->stage != FAIL_BEGUN)
         return rc;

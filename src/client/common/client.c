@@ -88,6 +88,7 @@ bool client_reload_password(struct client *c)
 
 void client_fini(struct client *c)
 {
+    endpoints_fini(&c->origin.endpoints);
     endpoints_fini(&c->given);
     buf_fini(&c->lacks);
     buf_fini(&c->command_start.cluster);
@@ -351,11 +352,13 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
     c->advice = NULL;
     for (size_t i = 0; i < turns; i++) {
         size_t at = (c->pinned + i) % count;
+        const struct endpoint to = c->endpoints.items[at]; /* client_search may move the list */
 
         fail_clear(f);
 
-        int rc = ask_endpoint(c, &c->endpoints.items[at], r, out, f);
+        int rc = ask_endpoint(c, &to, r, out, f);
 
+        client_note_reply(c, out);
         if (rc == 0) /* the failures of other endpoints no longer matter */
             c->advice = NULL;
         client_note_advice(c, r, out, f);
@@ -383,7 +386,7 @@ static int ask_in_turn(struct client *c, const struct client_request *r, struct 
             fail_fini(&all);
             return ERR_NET;
         }
-        add_failure(c, &c->endpoints.items[at], f, failures++, &all);
+        add_failure(c, &to, f, failures++, &all);
         if (is_begun(r, out, &all)) {
             c->pinned = (at + 1) % count;
             break;
@@ -429,6 +432,7 @@ void client_tell_of_pause(struct client *c, const struct fail *f, unsigned pause
 int client_do(struct client *c, const struct client_request *r, struct http_reply *out,
               struct fail *f)
 {
+    client_search_if_lost(c);
     if (is_change(r) && !r->renews)
         client_find_live(c);
     for (unsigned pauses = 0;; pauses++) {
@@ -437,7 +441,7 @@ int client_do(struct client *c, const struct client_request *r, struct http_repl
         bool can_repeat = fail_remedy(f) == REMEDY_MEMBER && f->stage != FAIL_BEGUN &&
                           !(is_change(r) && fail_may_have_changed(f));
 
-        if (pause_ms == 0 || !can_repeat || pauses == REFUSAL_PAUSES_MAX ||
+        if (pause_ms == 0 || !can_repeat || c->is_following || pauses == REFUSAL_PAUSES_MAX ||
             clock_mono_ns(&clock_system) + pause_ms * NS_PER_MS >= client_deadline_ns(c)) {
             if (!is_change(r)) /* its text may have to say that the outcome is unknown */
                 client_explain_future(c, f);

@@ -11,7 +11,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* How the user has named the cluster, so that client_search can begin as a new process would. */
+struct client_origin {
+    struct endpoints endpoints; /* the given ones, or the SRV records as they were last read */
+    const char *domain;         /* of --discovery-srv; or NULL */
+    bool is_insecure, no_sync;  /* --insecure-discovery, --no-sync */
+    int64_t timeout_ns;         /* --total-timeout */
+};
+
 struct client {
+    struct client_origin origin;
     struct endpoints endpoints;
     struct endpoints given; /* that stay as the last resort; see session_find_members */
     size_t pinned;          /* the endpoint that answered last */
@@ -24,6 +33,8 @@ struct client {
     bool wants_https;              /* all given endpoints are https */
     bool spreads;    /* it watches or holds a lease, so client_sync chooses a member by chance */
     bool seeks_live; /* client_find_live has yet to choose an endpoint */
+    bool knows_members; /* a member has answered at the URL that it advertises */
+    bool is_following;  /* it looks at the members while its command waits, so it never pauses */
     bool debug;
     int64_t header_timeout_ns; /* of each exchange; 0 or less: none */
     bool is_patient;           /* responses may take long: no time limit while the server lives */
@@ -42,7 +53,9 @@ struct client {
     bool has_deadline;
     uint64_t deadline_ns;
     uint64_t limit_ns;  /* no request goes on after it, whatever the clock says; 0: no limit */
-    uint64_t synced_ns; /* the time of the last client_sync */
+    uint64_t wait_end_ns; /* when the command's --wait ends; 0: never */
+    uint64_t follow_ns; /* when client_follow_members is due */
+    uint64_t search_ns; /* when client_search is due; 0: the last request was answered */
 };
 
 struct client_request {
@@ -113,7 +126,8 @@ void client_name_refused_user(const struct client *c, const struct http_reply *r
 int client_check_cluster(struct client *c, const char *endpoint, struct http_reply *reply,
                          struct fail *f) CP_MUST_CHECK;
 /* For client_do: changes to the cluster of REPLY if ours is gone, and returns whether it has. May
- * ask all endpoints, until `deadline_ns` at most. */
+ * ask all endpoints, until `deadline_ns` at most. A client that `spreads` calls client_search first,
+ * and may take longer. */
 bool client_take_new_cluster(struct client *c, const struct http_reply *reply,
                              uint64_t deadline_ns);
 
@@ -142,8 +156,18 @@ size_t client_choose(const struct client *c, const struct endpoints *list, size_
  * A client that `spreads` chooses by chance among those that answer. With --no-sync,
  * client_find_live chooses instead, but the renewal of a lease never waits for that. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
-/* For a process that keeps running while members come and go: calls client_sync, at most twice
- * a minute. Takes `timeout_ns` at most. After a failure the known endpoints remain. */
-void client_follow_members(struct client *c, int64_t timeout_ns);
+/* For a process that keeps running while members come and go: calls client_sync about twice
+ * a minute, and returns whether it has. Takes `timeout_ns` at most. After a failure the known
+ * endpoints remain. Does nothing with --no-sync. */
+bool client_follow_members(struct client *c, int64_t timeout_ns);
+
+/* Looks for the cluster as a new process would, and adds the endpoints that it finds. It removes
+ * none, because renewals under way point to their texts. A name server that hangs can block it for
+ * a minute. */
+void client_search(struct client *c);
+/* Calls client_search every 10 s while a client that `spreads` gets no answer, which it learns from
+ * client_note_reply. client_do calls both itself. */
+void client_search_if_lost(struct client *c);
+void client_note_reply(struct client *c, const struct http_reply *reply);
 
 void client_fini(struct client *c);

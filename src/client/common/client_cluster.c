@@ -71,6 +71,10 @@ bool client_take_new_cluster(struct client *c, const struct http_reply *reply, u
     if (id == 0 || c->cluster.id == 0 || id == c->cluster.id ||
         !followed_cluster_is_gone(&c->cluster, clock_mono_ms()))
         return false;
+    if (c->spreads) { /* ours may have come back elsewhere since the last search */
+        client_search(c);
+        deadline_ns = UINT64_MAX; /* which may have used up the request's time */
+    }
     if (is_cluster_anywhere(c, num_min(deadline_ns, http_deadline_ns(ASK_ALL_NS)))) {
         c->cluster.gone_ms = 0;
         return false;

@@ -2,14 +2,25 @@
 #include "client/common/client.h"
 
 #include "base/clock.h"
+#include "base/hash.h"
+#include "base/num.h"
 #include "base/voice.h"
+#include "client/common/dns.h"
 #include "client/common/members.h"
 #include "client/common/reply.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
 
-#define SYNC_EACH_S 30
+/* The period varies, so that clients that have started together do not ask together. */
+#define FOLLOW_MIN_MS 25000
+#define FOLLOW_MAX_MS 30000
+/* Where the advertised addresses drop packets, each look holds up the command in vain. */
+#define SLOW_CHOICE_MS  250
+#define FOLLOW_SELDOM_S 600
+/* Longer than an ordinary restart, and well below FOLLOWED_CLUSTER_GONE_S. */
+#define SEARCH_EACH_S 10
+#define DNS_HANG_S    60
 
 static int add_client_urls(json_t *members, bool only_https, struct endpoints *found,
                            struct fail *f)
@@ -70,6 +81,7 @@ static void move_to_members(struct client *c, const struct endpoints *advertised
     bool is_news = !endpoints_equal(&c->endpoints, &all);
     size_t at = endpoints_find(advertised, &c->endpoints.items[c->pinned]);
     bool draws = c->spreads || (c->condition == HTTP_UNTOLD && n_members > 1);
+    uint64_t began_ms = clock_mono_ms();
 
     if (at == advertised->count || c->condition == HTTP_SICK || (draws && is_news))
         at = client_choose(c, advertised, at);
@@ -81,7 +93,10 @@ static void move_to_members(struct client *c, const struct endpoints *advertised
             all = old;
         }
         c->pinned = endpoints_find(&c->endpoints, &advertised->items[at]);
+        c->knows_members = true;
         warn_of_http(c, &advertised->items[at]);
+    } else if (clock_mono_ms() - began_ms >= SLOW_CHOICE_MS) {
+        c->follow_ns = http_deadline_ns(FOLLOW_SELDOM_S * NS_PER_S);
     }
     endpoints_fini(&all);
 }
@@ -92,8 +107,9 @@ int client_sync(struct client *c, struct fail *f)
     size_t n_members;
     bool had_cluster = c->cluster.id != 0;
     int rc = list_client_urls(c, &found, &n_members, f);
+    uint64_t period_ms = FOLLOW_MIN_MS + rand_u64() % (FOLLOW_MAX_MS - FOLLOW_MIN_MS);
 
-    c->synced_ns = clock_mono_ns(&clock_system);
+    c->follow_ns = (clock_mono_ms() + period_ms) * NS_PER_MS;
     /* A member that has just started may know none yet. Its cluster id does not bind us. */
     for (size_t i = 1; i < c->endpoints.count && rc == 0 && found.count == 0; i++) {
         if (!had_cluster)
@@ -113,20 +129,113 @@ int client_sync(struct client *c, struct fail *f)
     return rc;
 }
 
-void client_follow_members(struct client *c, int64_t timeout_ns)
+static uint64_t wait_left_ns(const struct client *c)
 {
+    return c->wait_end_ns > 0 ? num_excess(c->wait_end_ns, clock_mono_ns(&clock_system))
+                              : UINT64_MAX;
+}
+
+/* Half of what is left of --wait is kept for the command. */
+static int64_t look_timeout_ns(const struct client *c, int64_t timeout_ns)
+{
+    return timeout_ns > 0 ? (int64_t)num_min((uint64_t)timeout_ns, wait_left_ns(c) / 2) : 0;
+}
+
+bool client_follow_members(struct client *c, int64_t timeout_ns)
+{
+    if (c->origin.no_sync)
+        c->follow_ns = UINT64_MAX;
+    if (clock_mono_ns(&clock_system) < c->follow_ns)
+        return false;
+
     const struct client before = *c;
     struct fail f = {0};
 
-    if (clock_mono_ns(&clock_system) < c->synced_ns + SYNC_EACH_S * (uint64_t)NS_PER_S)
-        return;
-    client_start_clock(c, timeout_ns);
-    if (client_sync(c, &f) != 0)
+    c->is_following = true;
+    client_start_clock(c, look_timeout_ns(c, timeout_ns));
+    if (client_sync(c, &f) != 0) {
         client_turn(c);
+        /* This begins no outage, because the command's own connection may be healthy. */
+        c->search_ns = before.search_ns;
+        c->cluster.gone_ms = num_min(c->cluster.gone_ms, before.cluster.gone_ms);
+        c->advice = before.advice;
+    }
     client_show_endpoints(c);
+    c->is_following = false;
     c->has_deadline = before.has_deadline;
     c->deadline_ns = before.deadline_ns;
     fail_fini(&f);
+    return true;
+}
+
+/* Goes on after an endpoint that refuses, where a request alone would stop. */
+static bool sync_with_any(struct client *c)
+{
+    struct fail f = {0};
+    int rc = client_sync(c, &f);
+
+    for (size_t i = 1; i < c->endpoints.count && rc != 0 && c->last_status != 0; i++) {
+        client_turn(c);
+        rc = client_sync(c, &f);
+    }
+    fail_fini(&f);
+    return rc == 0;
+}
+
+void client_search(struct client *c)
+{
+    struct client_origin *origin = &c->origin;
+
+    if (origin->domain != NULL && wait_left_ns(c) > DNS_HANG_S * (uint64_t)NS_PER_S)
+        dns_discover_again(origin->domain, origin->is_insecure, &origin->endpoints);
+    if (origin->endpoints.count == 0)
+        return;
+
+    struct client scout = {
+        .http = c->http,
+        .cluster.id = followed_cluster_is_gone(&c->cluster, clock_mono_ms()) ? 0 : c->cluster.id,
+        .has_warned_of_cluster = true,
+        .wants_https = endpoints_count_https(&origin->endpoints) == origin->endpoints.count,
+        .spreads = true,
+        .is_following = true,
+        .debug = c->debug,
+        .header_timeout_ns = c->header_timeout_ns,
+        .user = c->user,
+        .password = c->password,
+        .command_start = c->command_start,
+    };
+
+    endpoints_add_missing(&scout.endpoints, &origin->endpoints);
+    endpoints_shuffle(&scout.endpoints);
+    client_start_clock(&scout, look_timeout_ns(c, origin->timeout_ns));
+    if (!origin->no_sync && sync_with_any(&scout)) {
+        endpoints_add_missing(&c->endpoints, &scout.endpoints);
+        c->pinned = endpoints_find(&c->endpoints, &scout.endpoints.items[scout.pinned]);
+        c->knows_members = c->knows_members || scout.knows_members;
+        c->follow_ns = num_min(c->follow_ns, scout.follow_ns);
+    } else if (!c->knows_members) { /* otherwise they stay out, because they may be a proxy */
+        endpoints_add_missing(&c->endpoints, &scout.endpoints);
+    }
+    http_disconnect(c->http);
+    c->search_ns = http_deadline_ns(SEARCH_EACH_S * NS_PER_S);
+    endpoints_fini(&scout.endpoints);
+    buf_fini(&scout.lacks);
+}
+
+void client_search_if_lost(struct client *c)
+{
+    if (c->spreads && !c->is_following && c->search_ns != 0 &&
+        clock_mono_ns(&clock_system) >= c->search_ns)
+        client_search(c);
+}
+
+/* A refusal without a cluster id may come from any web server that has taken the address. */
+void client_note_reply(struct client *c, const struct http_reply *reply)
+{
+    if (reply->status / 100 == 2 || (reply->status / 100 == 4 && reply->cluster_id.len > 0))
+        c->search_ns = 0;
+    else if (c->search_ns == 0)
+        c->search_ns = http_deadline_ns(SEARCH_EACH_S * NS_PER_S);
 }
 
 void client_show_endpoints(const struct client *c)

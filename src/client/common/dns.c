@@ -63,3 +63,20 @@ int dns_discover(const char *domain, bool insecure, struct endpoints *out, struc
     buf_fini(&words);
     return rc;
 }
+
+void dns_discover_again(const char *domain, bool insecure, struct endpoints *known)
+{
+    struct endpoints found = {0};
+    struct buf ignored = {0};
+    bool is_valid = look_up("_etcd-client-ssl", "https", domain, true, &found, &ignored) != ERR_USAGE;
+
+    if (is_valid && insecure)
+        is_valid = look_up("_etcd-client", "http", domain, true, &found, &ignored) != ERR_USAGE;
+    if (is_valid && found.count > 0) {
+        endpoints_fini(known);
+        *known = found;
+    } else {
+        endpoints_fini(&found);
+    }
+    buf_fini(&ignored);
+}

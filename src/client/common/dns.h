@@ -12,3 +12,5 @@
  * words in WHY. */
 int dns_discover(const char *domain, bool insecure, struct endpoints *out,
                  struct buf *why) CP_MUST_CHECK;
+/* Replaces KNOWN by the present records, if it finds any. Prints nothing. */
+void dns_discover_again(const char *domain, bool insecure, struct endpoints *known);

@@ -97,6 +97,7 @@ int key_request_wait(struct session *s, const char *key, bool recursive, uint64_
 {
     struct key_request r = {.method = "GET", .key = key, .wait = true};
 
+    session_follow_members(s);
     pair_bool(&r.query, "recursive", recursive);
     pair_bool(&r.query, "wait", true);
     pair_number(&r.query, "waitIndex", index);

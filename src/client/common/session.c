@@ -260,8 +260,20 @@ static void warn_of_keys_path(const struct session *s)
     }
 }
 
+/* Leaves the endpoints to the caller. */
+static struct client_origin origin_of(const struct session *s)
+{
+    const char *domain = option_or_env(s, "discovery-srv", "DISCOVERY_SRV");
+
+    return (struct client_origin){.domain = domain[0] != '\0' ? domain : NULL,
+                                  .is_insecure = any_discovered(s),
+                                  .no_sync = opts_flag(s->global, "no-sync"),
+                                  .timeout_ns = opts_int(s->global, "total-timeout")};
+}
+
 static void take_given_endpoints(struct client *c)
 {
+    endpoints_add_missing(&c->origin.endpoints, &c->endpoints);
     endpoints_shuffle(&c->endpoints);
     c->wants_https = endpoints_count_https(&c->endpoints) == c->endpoints.count;
 }
@@ -329,6 +341,7 @@ enum exit_status session_open(struct session *s, bool with_sync)
 
     tell_left_out(s, &left_out);
     warn_of_keys_path(s);
+    s->client.origin = origin_of(s);
     take_given_endpoints(&s->client);
     s->client.command_start = command_start_of(s);
     s->client.http = http_new(&tls);
@@ -359,6 +372,7 @@ void session_copy(const struct session *s, struct session *out)
 
     *out = *s;
     out->client = (struct client){
+        .origin = origin_of(s),
         .http = http_new(&tls),
         .cluster = {.id = c->cluster.id},
         .wants_https = c->wants_https,
@@ -373,6 +387,7 @@ void session_copy(const struct session *s, struct session *out)
         .password_file = c->password_file,
         .command_start = command_start_of(s),
     };
+    endpoints_add_missing(&out->client.origin.endpoints, &c->origin.endpoints);
     endpoints_add_missing(&out->client.endpoints, &c->endpoints);
     buf_fini(&ignored);
 }
@@ -399,6 +414,8 @@ int session_find_members(struct session *s, struct fail *f)
     /* If only this step is out of time, other endpoints have not been asked. */
     if (f->cause == FAIL_OUT_OF_TIME && client_has_time(c))
         f->cause = FAIL_SILENT;
+    if (rc != 0 && c->knows_members) /* or a given endpoint that only refuses would keep us */
+        client_turn(c);
     if (rc == 0 && c->debug)
         print_endpoints(s, "got endpoints", " after sync");
     return rc;
@@ -406,8 +423,10 @@ int session_find_members(struct session *s, struct fail *f)
 
 void session_follow_members(struct session *s)
 {
-    if (!opts_flag(s->global, "no-sync"))
-        client_follow_members(&s->client, opts_int(s->global, "total-timeout"));
+    struct client *c = &s->client;
+
+    if (client_follow_members(c, c->origin.timeout_ns) && !c->is_lasting)
+        http_disconnect(c->http);
 }
 
 enum exit_status session_open_with_fallback(struct session *s)

@@ -67,6 +67,12 @@ struct http *http_new(const struct http_tls *tls)
     return h;
 }
 
+void http_disconnect(struct http *h)
+{
+    transfer_free(h->transfer);
+    h->transfer = NULL;
+}
+
 void http_free(struct http *h)
 {
     if (h == NULL)

@@ -73,6 +73,8 @@ bool http_pause(const struct http *h, int pause_ms);
 /* While this is on, a chunked response with status 200 is a stream, and http_read_line returns all
  * bytes that have arrived in place of a line. */
 void http_read_in_pieces(struct http *h, bool on);
+/* Closes the connection that is kept for the next call. Streams stay open. */
+void http_disconnect(struct http *h);
 void http_free(struct http *h);
 /* 0, or ERR_NET with F set; OUT (zeroed or used before) is emptied first and to be finished by the
  * caller. */

@@ -247,6 +247,9 @@ void lease_renew(struct lease *l)
 
     if (exchange == NULL)
         return;
+    /* Not earlier, because a slow name server must not delay a renewal, or the stop of a job. */
+    if (lease_clock_ns() >= l->timing.renewed_ns + l->timing.ttl_ns)
+        client_search_if_lost(c);
     buf_lit(&path, "/v2/leases");
     buf_span(&path, buf_as_span(&l->key));
     r.path = buf_as_span(&path);
@@ -275,6 +278,7 @@ static enum lease_outcome judge(struct lease *l, struct http_exchange *exchange)
     bool is_foreign =
         client_check_cluster(l->client, exchange->call.endpoint, &exchange->reply, f) != 0;
 
+    client_note_reply(l->client, &exchange->reply);
     client_name_refused_user(l->client, &exchange->reply, f);
     if (!is_foreign && exchange->rc == 0 && take_event(&exchange->reply, &e, f) == 0) {
         event_reply_fini(&e);
@@ -361,9 +365,8 @@ static int replace(struct lease *l, const struct successor *next, struct event_r
     return rc;
 }
 
-/* Deletes the key if `next` is NULL. */
-static int end_lease(struct lease *l, const struct successor *next, int64_t timeout_ns,
-                     int64_t retry_s, struct fail *f)
+static int ask_to_end(struct lease *l, const struct successor *next, int64_t timeout_ns,
+                      int64_t retry_s, struct fail *f)
 {
     const struct client_request removal = {.method = "DELETE", .query = buf_cstr(&l->form)};
     struct client *c = l->client;
@@ -393,6 +396,21 @@ static int end_lease(struct lease *l, const struct successor *next, int64_t time
             break;
         client_turn(c);
     }
+    return rc;
+}
+
+/* Deletes the key if `next` is NULL. The lease also ends by itself, so a search for the cluster
+ * gets only the time of the retries. */
+static int end_lease(struct lease *l, const struct successor *next, int64_t timeout_ns,
+                     int64_t retry_s, struct fail *f)
+{
+    uint64_t wait_end_ns = l->client->wait_end_ns;
+
+    l->client->wait_end_ns = clock_mono_ns(&clock_system) + (uint64_t)(retry_s * NS_PER_S);
+
+    int rc = ask_to_end(l, next, timeout_ns, retry_s, f);
+
+    l->client->wait_end_ns = wait_end_ns;
     return rc;
 }
 

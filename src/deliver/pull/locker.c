@@ -27,7 +27,7 @@
 #define WATCH_NS     (5 * NS_PER_S) /* then another member is asked: this one may be cut off */
 #define REQUEST_NS   (3 * NS_PER_S) /* less than a third of the ttl, so a new lock is fresh */
 #define GIVE_BACK_NS NS_PER_S       /* for each member */
-#define IDLE_MS      300000         /* between looks at the members */
+#define IDLE_MS      30000          /* between looks at the members */
 #define NUMBER_BYTES 21
 
 /* These requests end the thread. */
@@ -69,7 +69,7 @@ static bool follow_members(struct locker *l, struct fail *f)
     set_wakeable(l, true);
     if (!l->knows_members)
         l->knows_members = session_find_members(&l->session, f) == 0;
-    else if (!opts_flag(l->session.global, "no-sync"))
+    else
         client_follow_members(&l->session.client, REQUEST_NS);
     return !fail_is_unreached(f);
 }
@@ -239,8 +239,7 @@ static void renew(struct locker *l)
                     num_min(l->lease.timing.next_ns, l->has_told_held ? end_ns : UINT64_MAX));
     switch (lease_wait(&l->lease, fds, CP_COUNT(fds))) {
     case LEASE_RENEWED:
-        if (!opts_flag(l->session.global, "no-sync"))
-            lease_follow_members(&l->lease);
+        lease_follow_members(&l->lease);
         break;
     case LEASE_REFUSED:
         lose(l);
@@ -308,8 +307,10 @@ static void rest(struct locker *l)
     struct fail f = {0};
 
     set_wakeable(l, true);
-    if (http_pause(l->session.client.http, IDLE_MS))
+    if (http_pause(l->session.client.http, IDLE_MS)) {
         (void)follow_members(l, &f); /* a failure shows when the lock is needed */
+        http_disconnect(l->session.client.http);
+    }
     fail_fini(&f);
 }
 
@@ -371,6 +372,7 @@ int locker_start(struct locker *l, const struct session *s, const struct pull_se
     set_number(l, 0);
     CP_ASSERT(putenv(l->variable.ptr) == 0);
     session_copy(s, &l->session);
+    l->session.client.spreads = true; /* even without --watch, it may wait for a long time */
 
     int rc = thread_start(&l->thread, "locker", run, l, e);
 

@@ -196,6 +196,7 @@ static enum exit_status rollout_run(struct session *s, const struct opts *o)
                    .change = (uint64_t)opts_int(o, "change")},
         .change = {.fails_fast = opts_flag(o, "fail-fast"), .fence = fence_text()}};
 
+    s->client.wait_end_ns = run.states.end_ms * NS_PER_MS;
     status = opts_flag(o, "metrics") ? show_metrics(&run) : show_states(&run);
     rollout_change_fini(&run.change);
     rollout_states_fini(&run.states);
