@@ -51,11 +51,14 @@ def packed(name):
 
 
 class NameServer(threading.Thread):
-    """Every name but those of MISSING is at 127.0.0.1; RECORDS: (port, target) of services. While it is UNWELL it has no answer."""
+    """Every name but those of MISSING is at 127.0.0.1, or where ADDRESSES says; RECORDS: (port, target) of services. While it is
+    UNWELL it has no answer. ASKED lists the names of all queries."""
 
     def __init__(self):
         super().__init__(daemon=True)
         self.records = {}
+        self.addresses = {}
+        self.asked = []
         self.missing = set()
         self.refused = set()
         self.unwell = False
@@ -75,9 +78,10 @@ class NameServer(threading.Thread):
                 name.append(query[at + 1:at + 1 + query[at]].decode())
                 at += 1 + query[at]
             name = ".".join(name).lower()
+            self.asked.append(name)
             data = []
             if kind == A and not name.startswith("_") and name not in self.missing:
-                data = [socket.inet_aton("127.0.0.1")]
+                data = [socket.inet_aton(self.addresses.get(name, "127.0.0.1"))]
             elif kind == SRV:
                 data = [struct.pack("!HHH", 0, 0, port) + packed(target) for port, target in self.records.get(name, [])]
             code = 3 if name in self.missing or name.startswith("_") and name not in self.records else 0

@@ -1,0 +1,347 @@
+#!/usr/bin/env python3
+# suites: slow address long
+"""A command that waits follows a change of its world, or exits with an error. It never stays stuck where a restart would work.
+Each case of the table makes one change while all such commands run. The cases mostly wait for the client's own periods."""
+import contextlib
+import os
+import pathlib
+import shutil
+import ssl
+import subprocess
+import sys
+import tempfile
+
+from lib.background import Background
+from lib.cluster import Cluster
+from lib.harness import Skipped, needs, run, wait_for
+from lib.member import Member, copse, environment, free_url
+from lib.mock import Mock
+from lib.own_network import NameServer, own_network
+from lib.relay import Relay
+
+SRV = "_etcd-client._tcp."
+LOOK = "GET /v2/members"
+COMMANDS = {
+    "watch": "watch --after-index 1 /late",
+    "watch --forever": "watch --forever /k",
+    "exec-watch": "exec-watch /k -- printenv ETCD_WATCH_VALUE",
+    "exec-watch --index-file": "exec-watch --index-file index /k -- printenv ETCD_WATCH_VALUE",
+    "get --wait": "get --wait 1h /late",
+    "waiter": "lock --ttl 300 /taken -- echo AFTER",
+    "holder": "lock --ttl 60 /held -- sleep 3600",
+    "register": "register --ttl 10 /service up",
+    "pull": "pull --watch --interval 0 /k plain",
+    "pull --lock": "pull --watch --interval 0 --lock /turn --reload true /k locked",
+    "rollout": "rollout --wait 1h /reports",
+}
+WATCHES = ("watch --forever", "exec-watch", "exec-watch --index-file")
+
+
+class World(contextlib.ExitStack):
+    """The servers and commands of one case."""
+
+    def __init__(self):
+        super().__init__()
+        self.home = pathlib.Path(self.enter_context(tempfile.TemporaryDirectory()))
+        self.commands, self.options = {}, []
+
+    def client(self, *words):
+        patience = ["--timeout", "10s", "--total-timeout", "30s"]
+        return self.enter_context(Background([os.environ["COPSE"], "--debug", *patience, *words], cwd=self.home))
+
+    def launch(self, *options):
+        self.options = options
+        self.commands = {name: self.client(*options, *line.split()) for name, line in COMMANDS.items()}
+
+    def start(self, server, *options):
+        """Returns when each command is waiting."""
+        server.put("/taken")
+        server.put("/k", "BEFORE")
+        self.launch(*options)
+        wait_for(lambda: server.put("/k", "BEFORE") and all(self.shows(name, "BEFORE") for name in WATCHES), "the watches", pause_s=1)
+        wait_for(lambda: self.shows("pull", "BEFORE") and self.shows("pull --lock", "BEFORE"), "the files")
+        wait_for(lambda: server.node("/held") and server.node("/service") and not server.node("/turn"), "the leases")
+        for name in "watch", "get --wait", "waiter":
+            self.commands[name].says("wait=true")
+        self.commands["rollout"].says("/v2/watch")
+
+    def shows(self, name, value):
+        if name.startswith("pull"):
+            file = self.home / COMMANDS[name].split()[-1]
+            return file.exists() and file.read_text() == value
+        return value in self.commands[name].text()
+
+    def check(self, server, may_fail=()):
+        """Gives each command what it waits for. A single watch may always fail, and the holder must notice that its lock is gone."""
+        server.insist("/k", "AFTER")
+        for key in "/taken", "/service":
+            server.ask("DELETE", "/v2/keys" + key)
+        self.client(*self.options, "pull", "--watch", "--report", "/reports/new", "/k", "new")
+
+        def has_followed(name):
+            status = self.commands[name].poll()
+            if status:
+                assert status > 0 and name in ("watch", "holder", *may_fail), (name, self.commands[name].text()[-500:])
+                return True
+            if name == "holder":
+                server.ask("DELETE", "/v2/keys/held")
+            if name == "register":
+                return server.get("/service") == "up"
+            return status == 0 if name == "rollout" else self.shows(name, "AFTER")
+
+        def stuck():
+            server.insist("/late", "AFTER")  # again, because a wiped server may not have reached the index of the single watch
+            return [name for name in COMMANDS if not has_followed(name)]
+
+        with contextlib.suppress(AssertionError):
+            wait_for(lambda: not stuck(), "the commands", pause_s=1)
+        assert stuck() == []
+
+    def certificates(self):
+        """Makes them anew, with a new authority. Returns the server's flags."""
+        needs("openssl")
+        subprocess.run([os.environ["TOP_SRCDIR"] + "/tools/dev-certs", self.home / "made"], env=environment(DEV_CERTS="server=s"),
+                       stdin=subprocess.DEVNULL, capture_output=True, check=True)
+        for file in (self.home / "made").glob("*.pem"):
+            file.replace(self.home / file.name)
+        shutil.rmtree(self.home / "made")
+        return ["--cert-file", str(self.home / "server.pem"), "--key-file", str(self.home / "server-key.pem")]
+
+    def restart_with_tls(self, server, flags):
+        server.tls_context = ssl.create_default_context(cafile=self.home / "ca.pem")
+        move(server, server.url.replace("http:", "https:"), *flags)
+
+
+def move(server, url, *flags):
+    server.stop()
+    server.url = url
+    server.start(*flags)
+
+
+def move_with_name(server, names, name):
+    names.addresses[name] = "127.0.0.2"
+    move(server, server.url.replace("127.0.0.1", "127.0.0.2"))
+
+
+def publish(names, domain, server):
+    """Returns the options that find the server by its SRV record."""
+    names.records[SRV + domain] = [(server.port, "m." + domain)]
+    return "--discovery-srv", domain, "--insecure-discovery"
+
+
+def behind_relay(world, *flags):
+    """A server, and the relay whose address it advertises."""
+    server = Member(*flags)
+    relay = world.enter_context(Relay(server.address))
+    server.flags += ["--advertise-client-urls", relay.url]
+    return world.enter_context(server), relay
+
+
+def watch(world, server, *options):
+    command = world.client(*options, "watch", "--forever", "--recursive", "/k")
+    wait_for(lambda: server.put("/k", "BEFORE") and "BEFORE" in command.text(), "the watch", pause_s=0.5)
+    return command
+
+
+# ---- the table ----
+
+def test_members_are_replaced(_, world):
+    cluster = world.enter_context(Cluster(1))
+    cluster.start()
+    old, new = cluster.all[0], cluster.more()
+    world.start(old, "--endpoints", old.url)
+    cluster.add(old, new)
+
+    def has_learned(name):  # pull --lock has two clients, and each prints its own list
+        lists = [line for line in world.commands[name].text().splitlines() if line.startswith("Cluster-Endpoints") and new.url in line]
+        return len(lists) >= (3 if name == "pull --lock" else 1)
+
+    for name in COMMANDS.keys() - {"watch"}:
+        wait_for(lambda name=name: has_learned(name), name + " does not learn the new member", pause_s=1)
+    new.try_ask("DELETE", "/v2/members/" + old.own_id())
+    old.ended()
+    world.options = ["--endpoints", new.url]
+    world.check(new)
+
+
+def test_a_name_gets_a_new_address(names, world):
+    server = world.enter_context(Member())
+    world.start(server, "--endpoints", "http://moved.test:%d" % server.port)
+    move_with_name(server, names, "moved.test")
+    world.check(server)
+
+
+def test_another_cluster_takes_the_old_address(names, world):
+    server, other = world.enter_context(Member()), world.enter_context(Member())
+    world.start(server, "--endpoints", "http://taken.test:%d" % server.port)
+    old_url = server.url
+    move_with_name(server, names, "taken.test")
+    move(other, old_url)
+    world.check(server)
+    assert [name for name, command in world.commands.items() if "Switching" in command.text()] == []
+
+
+def test_a_name_leads_to_a_new_cluster(names, world):
+    server, other = world.enter_context(Member()), world.enter_context(Member())
+    world.start(server, "--endpoints", "http://new.test:%d" % server.port)
+    server.stop()
+    other.url = server.url
+    move_with_name(other, names, "new.test")
+    world.check(other)
+
+
+def change_records(names, world, domain, *options):
+    server = world.enter_context(Member())
+    world.start(server, *publish(names, domain, server), *options)
+    move(server, free_url())
+    publish(names, domain, server)
+    world.check(server)
+
+
+def test_records_change(names, world):
+    change_records(names, world, "records.test")
+
+
+def test_records_change_with_no_sync(names, world):
+    change_records(names, world, "no-sync.test", "--no-sync")
+    for name in WATCHES:  # a command that writes uses this route to find a live endpoint
+        assert "/v2/members" not in world.commands[name].text()
+
+
+def test_tls_is_switched_on(_, world):
+    flags, server = world.certificates(), world.enter_context(Member())
+    world.start(server, "--ca-file", "ca.pem", "--endpoints", "%s,https://127.0.0.1:%d" % (server.url, server.port))
+    world.restart_with_tls(server, flags)
+    world.check(server)
+
+
+def test_the_given_gateway_refuses(_, world):
+    server = world.enter_context(Member())
+    gateway = world.enter_context(Relay(server.address))
+    refuser = world.enter_context(Mock(lambda request: request.reply(403, "<h1>Forbidden</h1>")))
+    world.start(server, "--endpoints", gateway.url)
+    world.commands["pull --lock"].says("after sync", 2)  # the second is the first look of the lock's thread
+    gateway.target = ("127.0.0.1", refuser.port)
+    gateway.break_connections()
+    server.stop()
+    for name in "pull", "rollout", *WATCHES:
+        world.commands[name].says(gateway.url + "/v2/members", 2)
+    server.start()
+    world.options = ["--endpoints", server.url]
+    world.check(server, may_fail=["get --wait"])
+
+
+def test_the_password_changes(_, world):
+    server = world.enter_context(Member())
+    server.enable_accounts(ann=(["/*"], ["/*"]))
+    (world.home / "password").write_text("annpw")
+    world.start(server, "--endpoints", server.url, "-u", "ann", "--password-file", "password")
+    (world.home / "password").write_text("changed")
+    server.change_accounts("users/ann", {"user": "ann", "password": "changed"})
+    world.check(server)
+
+
+def test_the_certificates_change(_, world):
+    server = world.enter_context(Member())
+    world.restart_with_tls(server, world.certificates())
+    world.start(server, "--ca-file", "ca.pem", "--endpoints", server.url)
+    world.restart_with_tls(server, world.certificates())
+    world.check(server)
+
+
+def test_permissions_go_and_return(_, world):
+    server = world.enter_context(Member())
+    server.enable_accounts(ann=(["/*"], ["/*"]))
+    world.start(server, "--endpoints", server.url, "-u", "ann:annpw")
+    server.change_accounts("users/ann", {"user": "ann", "revoke": ["ann"]})
+    assert world.commands["watch --forever"].ended() == 4
+    server.change_accounts("users/ann", {"user": "ann", "grant": ["ann"]})
+    world.check(server, may_fail=[*WATCHES, "get --wait", "waiter", "rollout"])
+
+
+def test_a_backup_is_restored(_, world):
+    server, backup = world.enter_context(Member()), str(world.home / "backup")
+    server.ctl("backup", backup)
+    world.start(server, "--endpoints", server.url)
+    server.stop()
+    shutil.rmtree(server.data)
+    status, text = copse("restore", "--data-dir", server.data, backup)
+    assert status == 0, text
+    world.check(server.start())
+
+
+def test_the_data_is_wiped(_, world):
+    server = world.enter_context(Member())
+    world.start(server, "--endpoints", server.url)
+    server.stop()
+    shutil.rmtree(server.data)
+    world.check(server.start())
+
+
+def test_the_server_comes_late(_, world):
+    server = world.enter_context(Member())
+    server.stop()
+    world.launch("--endpoints", server.url)
+    for command in world.commands.values():
+        command.says("/v2/members")
+    for name in WATCHES:
+        assert world.commands[name].ended() == 2
+    world.check(server.start(), may_fail=WATCHES)
+
+
+# ---- what a look may cost ----
+
+def test_a_look_leaves_no_connection(_, world):
+    server, relay = behind_relay(world)
+    commands = [world.client("--endpoints", relay.url, *COMMANDS[name].split()) for name in (*WATCHES, "rollout")]
+    for command in commands:
+        command.says("Cluster-Endpoints", 2)
+    wait_for(lambda: relay.count_open() == server.watchers() == len(commands), "one connection for each command", patience_s=20)
+
+
+def test_a_failed_look_leaves_the_watch_alone(_, world):
+    server, relay = behind_relay(world)
+    command = watch(world, server, "--endpoints", relay.url)
+    busy = world.enter_context(Mock(lambda request: request.reply(429, "", ("Retry-After", "1"))))
+    relay.target = ("127.0.0.1", busy.port)
+    command.says("Cluster-Endpoints", 2)
+    assert busy.accepted == 1
+    server.put("/k", "AFTER")
+    command.says("AFTER")
+    assert relay.count("/v2/watch") == 1 and "Waiting" not in command.text()
+
+
+def test_no_look_with_no_sync_or_silent_members(_, world):
+    server, advertised = behind_relay(world)
+    advertised.freeze()
+    tunnel, direct = world.enter_context(Relay(server.address)), world.enter_context(Relay(server.address))
+    watch(world, server, "--endpoints", tunnel.url)
+    watch(world, server, "--endpoints", direct.url, "--no-sync")
+    usual = world.enter_context(Member())
+    watch(world, usual, "--endpoints", usual.url).says("Cluster-Endpoints", 3)
+    assert (tunnel.count(LOOK), direct.count(LOOK)) == (1, 0)
+
+
+def test_no_records_are_read_under_a_lock_or_late_in_a_wait(names, world):
+    server = world.enter_context(Member())
+    options = publish(names, "hangs.test", server)
+    commands = [world.client(*options, *COMMANDS["holder"].split())]
+    wait_for(lambda: server.node("/held"), "the lock")
+    for line in "get --wait 50 /k", "watch --forever --wait 50 /k", "lock --wait 50 /held -- true", "rollout --wait 50":
+        commands.append(world.client(*options, *line.split()))
+    for command in commands[1:]:
+        wait_for(lambda command=command: "wait=true" in command.text() or "/v2/watch" in command.text(), "the wait")
+    server.stop()
+    assert all(command.ended() > 0 for command in commands)
+    assert names.asked.count(SRV + "hangs.test") == len(commands)
+
+
+def main():
+    with tempfile.TemporaryDirectory() as scratch:
+        if not own_network(scratch):
+            raise Skipped("no network of its own")
+        return run(jobs=8, args=[NameServer()], each=World)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
