@@ -119,16 +119,36 @@ def test_accounts_over_tls():
         follows(m, b"1", b"\xff", "--endpoints", url, "--ca-file", cert)
 
 
+def unit_words(m, setting, conf):
+    """A command line of copse-pull@web, as systemd expands it with the variables `conf`."""
+    unit = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse-pull@.service.in").read_text()
+    words = []
+    for word in shlex.split(unit.split("\n%s=" % setting)[1].splitlines()[0]):
+        word = word.replace("@bindir@/copse", shlex.quote(m.program)).replace("/etc/copse/pull/%i", "web").replace("$$", "$")
+        words += shlex.split(conf.get(word[1:], "")) if word == "$OPTIONS" else [conf.get(word[2:-1], "") if word[:2] == "${" else word]
+    return words
+
+
+def test_systemd_unit_reloads_a_local_template():
+    for conf in {"KEY": "/web", "DEST": "dest", "OPTIONS": "--local-template t --render 'cat t'"}, {}:
+        with Machine() as m:
+            (m.home / "web.yaml").write_text("not: used" if conf else "local-template: t\nrender: cat t\nlive: web=/web\ndest: dest")
+            (m.home / "t").write_text("first")
+            m.store({"a": "1"})
+            with Background(unit_words(m, "ExecStart", conf), cwd=m.home, env=environment(COPSE_ENDPOINTS=m.url, **conf)) as pull:
+                wait_for(lambda: content(m.dest) == b"first", "no first round")
+                (m.home / "t").write_text("second")
+                with Background(unit_words(m, "ExecReload", conf), env=environment(MAINPID=str(pull.pid))) as reload:
+                    assert reload.ended() == 0
+                wait_for(lambda: content(m.dest) == b"second", "the edit does not arrive")
+
+
 def test_systemd_unit_is_ready_after_the_first_round():
     """With NAME.conf, and with NAME.yaml."""
-    unit = pathlib.Path(os.environ["TOP_SRCDIR"], "contrib/systemd/copse-pull@.service.in").read_text()
     reload = "echo $NOTIFY_SOCKET >>reloads"
     for conf in {"KEY": "/web", "DEST": "dest", "OPTIONS": "--reload '%s'" % reload}, {}:
         with Machine() as m, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
-            words = []
-            for word in shlex.split(unit.split("\nExecStart=")[1].splitlines()[0]):
-                word = word.replace("@bindir@/copse", shlex.quote(m.program)).replace("/etc/copse/pull/%i", "web").replace("$$", "$")
-                words += shlex.split(conf.get(word[1:], "")) if word == "$OPTIONS" else [conf.get(word[2:-1], "") if word[:2] == "${" else word]
+            words = unit_words(m, "ExecStart", conf)
             (m.home / "web.yaml").write_text("not: used" if conf else "key: /web\ndest: dest\nreload: " + reload)
             manager.bind(m.dir + "/notify")
             manager.settimeout(PATIENCE_S)
