@@ -52,6 +52,11 @@ bool jq_gets_file(struct span program)
     return has_word(program, SPAN("$file")) && !has_word(program, SPAN("$ARGS"));
 }
 
+bool jq_misses_file(struct span program)
+{
+    return has_word(program, SPAN("$file")) && !jq_gets_file(program);
+}
+
 uint32_t jq_find_null(struct span output)
 {
     uint32_t line = 1;

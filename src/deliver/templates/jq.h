@@ -9,5 +9,7 @@ bool jq_has_expression(struct span program);
 /* Whether to define $file; see named_files.h. The variable also shows in $ARGS, so it would change
  * the output of a program that reads $ARGS. */
 bool jq_gets_file(struct span program);
+/* Whether the program names $file, but does not get it for that reason. */
+bool jq_misses_file(struct span program);
 /* The first line of `output` with the word null, which jq prints for a missing name; or 0. */
 uint32_t jq_find_null(struct span output);

@@ -232,6 +232,9 @@ static enum exit_status run_program(struct job *job, const struct engine *engine
         err_set(e, rc, "%s", engine->missing);
         return EXIT_COMMAND;
     }
+    if (rc == ERR_USAGE && render == NULL && engine == JQ && jq_misses_file(template))
+        err_add(e, "; copse does not define $file for a template that contains $ARGS, even in a "
+                   "comment or string");
     if (rc != 0)
         return explain_failure(job, e);
 
@@ -324,8 +327,13 @@ static bool check_text(const struct job *job, const struct engine *engine, struc
 {
     struct err cause;
 
-    if (check_output(job, "the template", file.text, &cause) == EXIT_FINE &&
-        (engine != JQ || check_jq_output(job, file.path, file.text, &cause) == EXIT_FINE))
+    /* --allow-empty would be bad advice, because it also lets an emptied tree remove all files. */
+    if (is_blank(file.text) && !job->in->recipe->allow_empty)
+        err_set(&cause, ERR_USAGE,
+                "the template printed nothing; print a comment line inside %s, or put an `if` "
+                "around it",
+                engine == JQ ? "[$file, NAME, TEXT]" : "`call`");
+    else if (engine != JQ || check_jq_output(job, file.path, file.text, &cause) == EXIT_FINE)
         return true;
     return document_refuse(job->out, "for the file \"%.*s\", %s", (int)file.path.len, file.path.ptr,
                            cause.text);

@@ -104,11 +104,24 @@ def test_a_bad_name_may_be_a_secret(r):
 def test_nothing_and_blank_files_need_allow_empty(r):
     for suffix in engines(r):
         store_files(r, A, ["c", " \n"], B)
-        r.fails(1, 'for the file "c", the template printed nothing; use --allow-empty', *PULL)
+        assert "--allow-empty" not in r.fails(1, 'for the file "c", the template printed nothing; print a comment line inside', *PULL)
         assert r.delivered("--allow-empty", *PULL) == {"a": b"1", "b": b"2", "c": b" \n"}
         store_files(r)
         r.fails(1, "printed nothing; use --allow-empty", *PULL)
         assert r.delivered("--allow-empty", *PULL) == {"each": b"\n" if suffix == "j2" else b""}
+
+
+def test_the_advice_for_a_blank_file_keeps_the_guard_but_a_header_ends_it(r):
+    needs_jinja()
+    for body, wanted in (("{% call file(name) %}# site\n{{ text }}{% endcall %}", {"a": b"# site\n1", "c": b"# site\n"}),
+                         ("{% if text %}{% call file(name) %}{{ text }}{% endcall %}{% endif %}", {"a": b"1"})):
+        r.store({"t/each.j2": "{% for name, text in files %}" + body + "{% endfor %}"})
+        store_files(r, A, ["c", ""])
+        assert r.delivered(*PULL) == wanted
+        store_files(r)
+        r.fails(1, "printed nothing", *PULL)
+    r.store({"t/each.j2": "# header" + EACH["j2"]})
+    assert r.delivered(*PULL) == {"each": b"# header\n"}
 
 
 def test_other_text_is_the_file_of_the_template(r):
@@ -181,6 +194,15 @@ def test_jq_finds_no_file_in_its_arguments(r):
     needs("jq")
     r.store({"v.json": '{"a": "own"}', "t/a.jq": '($ARGS.named.file // "app.log") as $file | $file', "t/b.jq": ".a as $file | $ARGS.named"})
     assert r.delivered(*PULL) == {"a": b"app.log\n", "b": b"{}\n"}
+
+
+def test_the_error_says_why_jq_has_no_file(r):
+    needs("jq")
+    r.store({"v.json": '{"a": "1"}', "t/a.jq": '[$file, "run", "exec app $ARGS"]'})
+    r.fails(6, "does not define $file for a template that contains $ARGS", *PULL)
+    for text in "[$file, nonsense]", "$ARGS | nonsense":
+        r.store({"t/a.jq": text})
+        assert "does not define" not in r.fails(6, "nonsense", *PULL)
 
 
 if __name__ == "__main__":
