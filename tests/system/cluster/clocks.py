@@ -9,83 +9,16 @@ The servers run under libfaketime, which changes their wall clock alone, and a l
 Skipped where libfaketime is not installed. It does not go together with the sanitizers, which want to be loaded first.
 Standard library only.
 """
-import glob
-import os
-import subprocess
+import calendar
+import json
 import sys
 import time
 
 from lib import harness
-from lib.cluster import Cluster
-from lib.harness import Skipped, wait_for
-from lib.member import Member
-from system.cluster.lease import TTL, Lease
-
-LIBRARY = (glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + [None])[0]
-HOUR = 3600
-
-# What the kernel says of its clock: it is synchronized as long as there is the file $SYNCED.
-ADJTIMEX = r'''
-#include <stdlib.h>
-#include <sys/timex.h>
-#include <unistd.h>
-int adjtimex(struct timex *t)
-{
-    t->maxerror = access(getenv("SYNCED"), F_OK) == 0 ? 1000 : 16000000;
-    return 0;
-}
-'''
-
-
-class WithClock(Member):
-    """Its wall clock is off by what its clock file says."""
-    off = 0
-
-    def __init__(self, *flags, top, name):
-        super().__init__(*flags, top=top, name=name)
-        self.clock = os.path.join(top, name + ".clock")
-        self.synced = os.path.join(top, name + ".synced")
-        self.library = os.path.join(top, "adjtimex.so")
-        if not os.path.exists(self.library):
-            subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", self.library], input=ADJTIMEX.encode(), check=True)
-
-    def set_clock(self, off):
-        """As a whole: the server reads the file at any time."""
-        with open(self.clock + ".new", "w", encoding="ascii") as f:
-            f.write("%+d\n" % off)
-        os.rename(self.clock + ".new", self.clock)
-
-    def synchronize(self, on=True):
-        if on:
-            open(self.synced, "wb").close()
-        elif os.path.exists(self.synced):
-            os.remove(self.synced)
-
-    def reboot(self):
-        """While the server is stopped: its note of the time is of another boot then, and NTP has not set the clock."""
-        assert self.process is None
-        with open(os.path.join(self.data, "member", "time"), "r+b") as f:
-            f.write(b"%016x" % 1)
-        self.synchronize(False)
-
-    def launch(self, cluster=None, *flags):
-        return super().launch(cluster, *flags, LD_PRELOAD=LIBRARY + ":" + self.library, SYNCED=self.synced,
-                              FAKETIME_TIMESTAMP_FILE=self.clock, FAKETIME_NO_CACHE="1", FAKETIME_DONT_FAKE_MONOTONIC="1")
-
-    def kill(self):
-        """The library would have removed these at an orderly end."""
-        pid = self.process.pid
-        super().kill()
-        for name in "faketime_shm_%d", "sem.faketime_sem_%d":
-            if os.path.exists("/dev/shm/" + name % pid):
-                os.remove("/dev/shm/" + name % pid)
-
-
-def group_of(n, off):
-    g = Cluster(n, member=WithClock)
-    for m in g.all:
-        m.set_clock(off)
-    return g
+from lib.harness import wait_for
+from lib.member import Member, copse
+from system.cluster.lease import ERROR_S, TTL, Lease
+from system.cluster.wrong_clock import HOUR, check_time_of_backup, corrected_member, group_of, needs_faketime
 
 
 def restart(g, m):
@@ -136,6 +69,58 @@ def test_restarted_with_a_wrong_clock():
             g.start(m)
             lease.check_ttl(m)
         lease.check(m)
+
+
+def test_rebooted_after_a_correction():
+    """The downtime counts against the TTL, and the correction does not."""
+    for off in 600, -600:
+        with corrected_member(off) as (m, lease):
+            assert m.stop() == 0
+            m.reboot()
+            m.set_clock(200)
+            lease.ttl -= 200
+            lease.check_ttl(m.start())
+
+
+def output_of(*words):
+    code, text = copse(*words)
+    assert code == 0, text
+    return text
+
+
+def check_export(source, lease):
+    """Only the key of LEASE is left, and it expires by the true clock."""
+    line, = (json.loads(line) for line in output_of("export", "--from", source).splitlines() if '"key"' in line)
+    left_s = calendar.timegm(time.strptime(line["expiration"][:19], "%Y-%m-%dT%H:%M:%S")) - time.time()
+    assert line["key"] == lease.key
+    assert lease.earliest - ERROR_S <= time.monotonic() + left_s - lease.ttl <= lease.latest + ERROR_S
+
+
+def backups_after_a_correction(off):
+    """The tools run with the true clock. They find the correction in the head of the file, and in the log of the directories."""
+    began = time.time()
+    with corrected_member(off) as (m, lease):
+        file, copy = m.dir + "/backup", m.dir + "/copy"
+        short = Lease(m, "/short", 2)
+        m.ctl("backup", file)
+        m.kill()
+        output_of("backup", "--data-dir", m.data, "--backup-dir", copy)
+        check_time_of_backup(output_of("verify", file), began)
+        wait_for(lambda: short.key not in output_of("export", "--from", file), "a key outlives its TTL in the backup", pause_s=0.5)
+        for n, source in enumerate([file, copy, m.data]):
+            check_export(source, lease)
+            restored = Member(top=m.dir, name="restored%d" % n)
+            output_of("restore", source, "--data-dir", restored.data, "--name", restored.name, "--initial-advertise-peer-urls", restored.peer)
+            with restored:
+                lease.check(restored)
+
+
+def test_backups_after_a_slow_clock():
+    backups_after_a_correction(-2 * HOUR)
+
+
+def test_backups_after_a_fast_clock():
+    backups_after_a_correction(2 * HOUR)
 
 
 def reboot_one_and_restart_the_others():
@@ -231,10 +216,7 @@ def test_all_members_off_for_a_night():
 
 
 def main():
-    if LIBRARY is None:
-        raise Skipped("libfaketime is not installed")
-    if os.environ.get("COPSE_SANITIZE", "no") != "no":
-        raise Skipped("libfaketime does not go together with the sanitizers")
+    needs_faketime()
     return harness.run(jobs=4)
 
 

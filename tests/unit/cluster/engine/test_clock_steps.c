@@ -31,6 +31,13 @@ static void pass(int64_t ns)
     turns();
 }
 
+static void set_clock(int64_t step_ns)
+{
+    fx_fake.wall += step_ns;
+    for (int i = 0; i < 30; i++)
+        pass(S / 10);
+}
+
 static void put(const char *path, uint64_t ttl_s)
 {
     struct store_op op = fx_put(path, "x");
@@ -87,9 +94,7 @@ TEST(steps, .times = CP_COUNT(rows))
             pass(S / 10);
     put("/k", rows[_i].has_ttl ? 1000 : 0);
     int64_t before_ns = engine_now_ns(e);
-    fx_fake.wall += rows[_i].step_ns;
-    for (int i = 0; i < 30; i++)
-        pass(S / 10);
+    set_clock(rows[_i].step_ns);
     int64_t moved_ns = engine_now_ns(e) - before_ns - 3 * S;
     int64_t offset_ns = engine_wall_offset_ns(e);
     const char *name = rows[_i].name;
@@ -109,9 +114,7 @@ TEST(closing_the_way_back_is_told)
     FILE *log = tmpfile();
     int before = log_set_fd(fileno(log));
     put("/k", 1000);
-    fx_fake.wall += 2 * HOUR;
-    for (int i = 0; i < 30; i++)
-        pass(S / 10);
+    set_clock(2 * HOUR);
     (void)log_set_fd(before);
     rewind(log);
     while (!told && fgets(line, sizeof(line), log) != NULL)
@@ -224,9 +227,7 @@ TEST(clock_is_looked_at)
 TEST(offset_is_state)
 {
     put("/k", 1000);
-    fx_fake.wall += 2 * HOUR;
-    for (int i = 0; i < 30; i++)
-        pass(S / 10);
+    set_clock(2 * HOUR);
     int64_t now_ns = engine_now_ns(fx.engine);
     ck_assert_int_eq(engine_wall_offset_ns(fx.engine), 2 * HOUR);
     for (int i = 0; i < 40; i++)
@@ -239,4 +240,39 @@ TEST(offset_is_state)
     turns();
     ck_assert_int_eq(engine_wall_offset_ns(fx.engine), 2 * HOUR);
     ck_assert_int_eq(engine_now_ns(fx.engine), now_ns + 7 * S);
+}
+
+static const struct {
+    int64_t first_step_ns, second_step_ns;
+    bool has_snapshot; /* between the steps */
+    int64_t down_ns;
+    bool synced;
+} reboots[] = {
+    {2 * HOUR, 0, false, 300 * S, false},    {-2 * HOUR, 0, false, 300 * S, false},
+    {600 * S, 0, true, 300 * S, false},      {-600 * S, 0, true, 300 * S, false},
+    {HOUR, -600 * S, false, 300 * S, false}, {HOUR, -HOUR, true, 300 * S, false},
+    {2 * HOUR, 0, false, 8 * HOUR, true},    {-2 * HOUR, 0, true, 8 * HOUR, true},
+};
+
+/* After a reboot, only the wall clock tells the downtime. Earlier steps are no part of it. */
+TEST(reboot_after_a_step, .times = CP_COUNT(reboots))
+{
+    fx_fake.synced = reboots[_i].synced;
+    put("/k", 100000);
+    set_clock(reboots[_i].first_step_ns);
+    for (int i = 0; reboots[_i].has_snapshot && i < 40; i++)
+        put("/many", 0);
+    set_clock(reboots[_i].second_step_ns);
+    ck_assert((rig_files(fx.path, "snap", ".jsonl") > 0) == reboots[_i].has_snapshot);
+    int64_t before_ns = engine_now_ns(fx.engine);
+
+    fx_stop();
+    fx_fake.mono = 5 * S;
+    fx_fake.wall += reboots[_i].down_ns;
+    fx_fake.boot_id = 2;
+    fx_start_on(&fx_fake_clock);
+    turns();
+    ck_assert_int_eq(engine_now_ns(fx.engine) - before_ns, reboots[_i].down_ns);
+    ck_assert_int_eq(engine_wall_offset_ns(fx.engine),
+                     reboots[_i].first_step_ns + reboots[_i].second_step_ns);
 }
