@@ -126,7 +126,8 @@ struct sim_member {
     uint64_t read_index; /* highest store index a reader saw */
     bool leads;
     bool knows_time; /* of the cluster; otherwise it guesses */
-    int64_t found_wall_offset_ns; /* in its log at the start: it guesses by that */
+    int64_t last_known_ns;        /* the cluster's time before a reboot; 0 after other starts */
+    int64_t start_wall_offset_ns; /* it guesses by that; time_booted checks it */
     uint64_t lead_term, lead_since;
     uint64_t stored_term[INDEX_MAX]; /* of each entry of its log */
     uint64_t stored_last;
@@ -160,6 +161,7 @@ struct truth {
     uint64_t term, value, chain, tree;
     uint64_t at; /* first applied */
     uint64_t store_index, commit_term;
+    int64_t wall_offset_ns;
     unsigned op; /* of a client; 0: none */
     bool barrier;
 };
@@ -380,6 +382,10 @@ uint64_t time_stamped(uint64_t index, uint64_t term);
 void time_late(void);
 /* All machines are off, and 8 h pass. */
 void time_night(void);
+/* Returns the offset of the wall clock after E, if it was BEFORE_NS until then. */
+int64_t time_offset_after(const struct log_entry *e, int64_t before_ns);
+void time_stored(uint64_t index, const struct log_entry *e);
+void time_booted(const struct sim_member *m, const struct consensus_boot *boot);
 /* M takes P. */
 void time_heard(struct sim_member *m, const struct peer_message *p);
 

@@ -9,8 +9,10 @@
 #define SLACK    (102 * MS) /* of the notes that members start from, and of rounding */
 #define LATE_NS  INT64_C(1500000000)
 #define SHOWN_NS INT64_C(1500000000)
+/* After a reboot, even a clock that is not synchronized is believed for so much downtime. */
+#define BELIEVED_NS (30 * 60 * NS_PER_S)
 
-enum { TERMS = 4 };
+enum { TERMS = 4, STEPS_MAX = 1024 };
 
 /* When an entry was stamped; several terms may have had one for the same index. */
 static struct {
@@ -19,6 +21,12 @@ static struct {
 static struct {
     uint64_t set_at, ttl; /* 0: it has none */
 } key[KEYS];
+/* All entries that have corrected the clock in some log, committed or not. */
+static struct step {
+    uint64_t index, term;
+    int64_t offset_ns;
+} steps[STEPS_MAX];
+static unsigned n_steps;
 
 void time_night(void)
 {
@@ -49,8 +57,62 @@ void __wrap_cluster_time_start(struct cluster_time *t, const struct clock *clock
         m->knows_time = false;
     else if (!m->knows_time) /* it led by a guess, and ended before its first entry */
         sim->jumped_at = sim->now;
-    m->found_wall_offset_ns = found->wall_offset_ns;
+    m->start_wall_offset_ns = found->wall_offset_ns;
+    m->last_known_ns = 0;
+    if (found->note.at_ns != 0 && found->note.boot_id != m->time.boot_id)
+        m->last_known_ns =
+            found->stamp_ns > found->note.at_ns ? found->stamp_ns : found->note.at_ns;
     __real_cluster_time_start(t, clock, found);
+}
+
+int64_t time_offset_after(const struct log_entry *e, int64_t before_ns)
+{
+    struct command c;
+    bool is_step = e->type == ENTRY_COMMAND &&
+                   command_decode(blob_span(e->payload), &c, NULL) == 0 && c.kind == COMMAND_CLOCK;
+    return is_step ? c.wall_offset_ns : before_ns;
+}
+
+void time_stored(uint64_t index, const struct log_entry *e)
+{
+    int64_t offset_ns = time_offset_after(e, INT64_MIN);
+    if (offset_ns == INT64_MIN)
+        return;
+    if (n_steps == STEPS_MAX)
+        sim_fail("more steps of the clock than the table holds");
+    steps[n_steps++] = (struct step){index, e->term, offset_ns};
+}
+
+/* A member starts with the correction of its snapshot and log, by our own record. It may also use
+ * one that a later leader has replaced, because that entry is still in its files. */
+static void check_start_offset(const struct sim_member *m, const struct consensus_boot *boot)
+{
+    for (const struct step *s = steps; s < steps + n_steps; s++) {
+        bool is_replaced = s->index > m->stored_last || m->stored_term[s->index] != s->term;
+        if (s->index > m->applied && is_replaced && s->offset_ns == m->start_wall_offset_ns)
+            return;
+    }
+    int64_t offset_ns = sim->truth[m->applied].wall_offset_ns;
+    for (size_t i = 0; i < boot->n_entries; i++)
+        offset_ns = time_offset_after(&boot->entries[i], offset_ns);
+    if (m->start_wall_offset_ns != offset_ns)
+        sim_fail("WALL-OFFSET m%u starts with %lld ns, not %lld", m->n,
+                 (long long)m->start_wall_offset_ns, (long long)offset_ns);
+}
+
+/* After a reboot, a member adds the downtime that its corrected wall clock shows, or nothing if it
+ * doubts that clock. */
+void time_booted(const struct sim_member *m, const struct consensus_boot *boot)
+{
+    check_start_offset(m, boot);
+    if (m->last_known_ns == 0)
+        return;
+    int64_t down_ns = clock_wall_ns(&m->clock) - m->start_wall_offset_ns - m->last_known_ns;
+    int64_t added_ns = engine_now_ns(m->engine) - m->last_known_ns;
+    bool may_doubt = down_ns < 0 || down_ns > BELIEVED_NS;
+    if (added_ns < 0 || (added_ns != down_ns && !(may_doubt && added_ns == 0)))
+        sim_fail("DOWNTIME m%u adds %lld ms, and its clock shows %lld", m->n,
+                 (long long)added_ns / (long long)MS, (long long)down_ns / (long long)MS);
 }
 
 void __wrap_cluster_time_skip(struct cluster_time *t, int64_t ns);
@@ -71,7 +133,7 @@ void __wrap_cluster_time_skip(struct cluster_time *t, int64_t ns)
 static void maybe_jumps(struct sim_member *m, uint64_t first)
 {
     int64_t ahead =
-        engine_now_ns(m->engine) + m->found_wall_offset_ns - WALL_NS - (int64_t)sim->now;
+        engine_now_ns(m->engine) + m->start_wall_offset_ns - WALL_NS - (int64_t)sim->now;
     int64_t drift = (int64_t)(sim->now / 1000000 * 2 * sim->weather.rate_ppm);
     if (m->knows_time)
         return;
@@ -143,7 +205,8 @@ void time_expired(unsigned k, uint64_t index, uint64_t term)
 static void check_shown(struct sim_member *m)
 {
     bool exact = m->engine->state.members.table.level >= 2;
-    int64_t ahead = cluster_time_wall_lead(&m->engine->time);
+    int64_t ahead =
+        clock_wall_ns(&m->clock) - engine_now_ns(m->engine) - sim->truth[m->applied].wall_offset_ns;
     if (llabs(ahead) > (exact ? SHOWN_NS : CLOCK_STEP_NS + SHOWN_NS))
         sim_fail("SHOWN-WRONG m%u: its clock is %lld ms ahead", m->n,
                  (long long)ahead / (long long)MS);

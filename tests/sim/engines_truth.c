@@ -95,6 +95,7 @@ void truth_stored(struct sim_member *m, uint64_t index, const struct log_entry *
         sim_fail("more entries than the table holds");
     seen.slot[h] = s;
     seen.n++;
+    time_stored(index, e);
 }
 
 /* A member alone serves reads before its disk has room for the first entry of its term. That one
@@ -119,6 +120,7 @@ void truth_booted(struct sim_member *m, const struct consensus_boot *boot)
     if (m->engine->log.may_lack_room)
         forget_barriers(m);
     truth_adopt(m);
+    time_booted(m, boot);
 }
 
 /* Election safety and leader completeness. */
@@ -259,6 +261,7 @@ static void first_applied(struct sim_member *m, uint64_t index, const struct log
     t->at = sim->now;
     t->store_index = store_index(m->engine->state.store);
     t->commit_term = consensus_term(m->engine->env.consensus);
+    t->wall_offset_ns = time_offset_after(e, sim->truth[index - 1].wall_offset_ns);
     t->op = now.op;
     t->barrier = e->type == ENTRY_BARRIER;
     sim->total.entries++;
@@ -392,6 +395,8 @@ void truth_after_step(struct sim_member *m)
     if (m->applied > 0 && index != sim->truth[m->applied].store_index)
         sim_fail("PUBLISHED m%u shows store index %lu at %lu, which made %lu", m->n, index,
                  m->applied, sim->truth[m->applied].store_index);
+    if (engine_wall_offset_ns(m->engine) != sim->truth[m->applied].wall_offset_ns)
+        sim_fail("WALL-OFFSET m%u at %lu", m->n, m->applied);
     if (index < m->read_index)
         sim_fail("BACKWARDS m%u shows store index %lu after %lu", m->n, index, m->read_index);
     if (index != m->read_index && !engine_is_loading(m->engine) &&
