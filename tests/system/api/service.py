@@ -19,7 +19,7 @@ import threading
 import time
 
 from lib import forks
-from lib.harness import PATIENCE_S, head_of, open_watch, run, wait_for
+from lib.harness import PATIENCE_S, Skipped, head_of, open_watch, run, wait_for
 from lib.member import Member
 
 
@@ -228,9 +228,10 @@ def forbid_to_ask_for_the_clock():
 
 
 def test_a_strict_unit_goes_on_working():
-    if platform.machine() == "x86_64":  # the numbers of system calls are its own
-        with Member(preexec_fn=forbid_to_ask_for_the_clock) as s:
-            assert s.ask("PUT", "/v2/keys/a", "value=1&ttl=100")[0] == 201
+    if platform.machine() != "x86_64":
+        raise Skipped("the filter has the system call numbers of x86_64")
+    with Member(preexec_fn=forbid_to_ask_for_the_clock) as s:
+        assert s.ask("PUT", "/v2/keys/a", "value=1&ttl=100")[0] == 201
 
 
 def test_audit_names_what_the_response_leaves_out():

@@ -254,7 +254,9 @@ TEST(an_update_leaves_a_directorys_modified_index)
         if (i == 3)
             store_publish(s);
     }
-    put(s, "/d/k", "2"); /* the children came through it all */
+    /* The child has survived. */
+    ck_assert_int_eq(run(s, (struct store_op){.verb = OP_DELETE, .path = SPAN("/d/k")}, &r), V2_OK);
+    ck_assert(span_eq(r.prev.value, SPAN("1")));
     store_free(s);
 }
 
