@@ -2,6 +2,7 @@
 import atexit
 import contextlib
 import os
+import re
 import shutil
 import signal
 import socket
@@ -144,6 +145,14 @@ def cases(module=None):
     """The functions of the running script, or of MODULE, whose names begin with test_, in the order in which they are written."""
     module = module or sys.modules["__main__"]
     return [f for name, f in vars(module).items() if name.startswith("test_") and f.__module__ == module.__name__]
+
+
+def make_case(name, function, *args):
+    """A case for a row of a table, which calls FUNCTION with ARGS. NAME becomes one word, so that a command line can choose it."""
+    def case():
+        function(*args)
+    case.__name__ = re.sub(r"[^\w./-]+", "_", name)
+    return case
 
 
 def name_of(test):

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 # suites: quick
 """linear.py on histories whose answer is known, and on random ones: of a true register all pass, and those of a broken one
-are found. [SEED]"""
+are found. SEED in the environment repeats a run."""
+import os
 import random
 import sys
 
+from lib.harness import make_case, run
 from lib.linear import Op, is_linearizable
 
 W, R, S, X = "write", "read", "swap", "refused"
@@ -64,18 +66,16 @@ def play(draw, broken):
     return ops
 
 
+def check(wanted, ops):
+    assert is_linearizable(ops) is wanted
+
+
 def main():
-    seed = int(sys.argv[1]) if len(sys.argv) > 1 else random.randrange(1 << 32)
-    print("seed", seed)
+    seed = int(os.environ.get("SEED") or random.randrange(1 << 32))
+    print("SEED=%d" % seed)
     draw = random.Random(seed)
-    bad = [name for name, want, ops in ROWS if is_linearizable(ops) is not want]
-    for i in range(100):
-        bad += ["true register %d" % i] if not is_linearizable(play(draw, False)) else []
-        bad += ["broken register %d" % i] if is_linearizable(play(draw, True)) else []
-    for name in bad:
-        print("FAIL", name)
-    print("%d passed, %d failed" % (len(ROWS) + 200 - len(bad), len(bad)))
-    return 1 if bad else 0
+    drawn = [("%s register %d" % (kind, i), kind == "true", play(draw, kind == "broken")) for i in range(100) for kind in ("true", "broken")]
+    return run([make_case(name, check, wanted, ops) for name, wanted, ops in ROWS + drawn])
 
 
 if __name__ == "__main__":

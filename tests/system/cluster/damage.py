@@ -6,8 +6,8 @@ damage to the seal after its last write may pass for a torn end.
 
   COPSE=src/copse damage.py [NAME ...]
 
-Each bit that is tried is drawn from SEED. Names choose the cases that hold them. Standard library only."""
-import concurrent.futures
+Each bit that is tried is drawn from SEED. Standard library only."""
+import contextlib
 import glob
 import json
 import os
@@ -20,7 +20,7 @@ import sys
 import tempfile
 
 from lib import harness
-from lib.harness import check_names
+from lib.harness import make_case
 from system.cluster import lone_member
 from system.cluster.checksum import crc32c
 
@@ -258,88 +258,57 @@ def others(base, foreign):
 # ---- running one
 
 def judge(base, top, may, texts):
-    """What is wrong, or None; and whether it was a refusal."""
     member = lone_member.Lone(top, FLAGS)
     try:
         member.start()
-    except AssertionError as e:
+    except AssertionError:
         member.process.kill()
         code = member.process.wait()
         said = member.tail()
-        if may == "sound" or code != 1 or os.path.join(top, "data") not in said or not STEPS.search(said):
-            return "%s; %s" % (e, said), True
-        return next(("does not say %r: %s" % (t, said) for t in texts if t not in said), None), True
-    have, said = lone_member.values(member), member.tail()
-    code = member.stop()
-    if may == "refused":
-        return "it started: " + said, False
-    if have != base.expected:
-        return "%d values, expected %d: %s" % (len(have), len(base.expected), said), False
-    if code != 0:
-        return "a clean stop failed: " + member.tail(), False
-    return next(("does not say %r: %s" % (t, said) for t in texts if t not in said), None), False
+        assert may != "sound" and code == 1 and os.path.join(top, "data") in said and STEPS.search(said), said
+    else:
+        have, said = lone_member.values(member), member.tail()
+        code = member.stop()
+        assert may != "refused", "it started: " + said
+        assert have == base.expected, said
+        assert code == 0, member.tail()
+    for text in texts:
+        assert text in said
 
 
 def one(base, damage, may, texts):
-    top = tempfile.mkdtemp(prefix="copse-damage-")
-    try:
+    with tempfile.TemporaryDirectory(prefix="copse-damage-") as top:
         shutil.copytree(os.path.join(base.top, "data"), os.path.join(top, "data"))
         damage(top)
-        return judge(base, top, may, texts)
-    finally:
-        shutil.rmtree(top)
+        judge(base, top, may, texts)
 
 
 def two_processes(base):
     """The second is refused and names the first, which goes on."""
-    first, second = lone_member.Lone(base.top, FLAGS), lone_member.Lone(base.top, FLAGS)
+    top = shutil.copytree(base.top, base.top + "-shared")  # other cases are still copying the original
+    first, second = lone_member.Lone(top, FLAGS), lone_member.Lone(top, FLAGS)
     pid = first.start().process.pid
-    try:
-        second.start()
-        return "a second one started on the same directory"
-    except AssertionError:
-        second.process.wait()
-    said = second.tail()
+    with contextlib.suppress(AssertionError):
+        second.start().kill()
+    code, said = second.process.wait(), second.tail()
     status = first.ask("PUT", "/v2/keys/after", "value=1")[0]
-    if first.stop() != 0 or status != 201:
-        return "the first does not go on"
-    if second.process.returncode != 1 or "in use by process %d; stop that one" % pid not in said:
-        return said
-    return None
+    assert first.stop() == 0 and status == 201
+    assert code == 1 and "in use by process %d; stop that one" % pid in said
 
 
 def main():
     r = random.Random(int(os.environ.get("SEED", "1")))
-    top = tempfile.mkdtemp(prefix="copse-damage-")
-    dirs = [os.path.join(top, name) for name in ("base", "large", "purged", "foreign")]
-    failed = refused = n = 0
-    try:
+    with tempfile.TemporaryDirectory(prefix="copse-damage-") as top:
+        dirs = [os.path.join(top, name) for name in ("base", "large", "purged", "foreign")]
         base, large, purged = Base(dirs[0], 10), Base(dirs[1], 100000, 0), Base(dirs[2], 200000)
         foreign = Base(dirs[3], 10, 2, ["--initial-cluster-token", "another"])
         bases = {"large": large, "purged": purged}
-        cases = list(flips_of_log(base, r)) + list(flips_of_snapshot(base, r)) + list(files_of_log(base, large, purged)) + \
-            list(files_of_snapshots(base)) + list(others(base, foreign))
-        check_names([a for a in sys.argv[1:] if not any(a in c[0] for c in cases)], [c[0] for c in cases])
-        cases = [c for c in cases if not sys.argv[1:] or any(a in c[0] for a in sys.argv[1:])]
-        if os.environ.get("COPSE_SANITIZE", "no") not in ("", "no"):
-            cases = cases[::6]  # each start takes several times as long
-        with concurrent.futures.ThreadPoolExecutor(2) as pool:
-            jobs = [(name, pool.submit(one, bases.get(name.split(":")[0], base), damage, may, texts))
-                    for name, damage, may, texts in cases]
-            for name, job in jobs:
-                wrong, was_refused = job.result()
-                n, refused, failed = n + 1, refused + was_refused, failed + bool(wrong)
-                if wrong:
-                    print("%s: %s" % (name, wrong))
-        wrong = two_processes(base)
-        n, refused, failed = n + 1, refused + 1, failed + bool(wrong)
-        if wrong:
-            print("two processes: " + wrong)
-    finally:
-        shutil.rmtree(top)
-    print("%d refused, %d recovered" % (refused, n - refused - failed))
-    print("%d passed, %d failed" % (n - failed, failed))
-    return 1 if failed else 0
+        rows = [*flips_of_log(base, r), *flips_of_snapshot(base, r), *files_of_log(base, large, purged), *files_of_snapshots(base),
+                *others(base, foreign)]
+        if os.environ.get("COPSE_SANITIZE", "no") not in ("", "no") and not sys.argv[1:]:
+            rows = rows[::6]  # each start takes several times as long
+        cases = [make_case(name, one, bases.get(name.split(":")[0], base), *row) for name, *row in rows]
+        return harness.run([*cases, make_case("two processes", two_processes, base)], jobs=2)
 
 
 if __name__ == "__main__":

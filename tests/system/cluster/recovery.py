@@ -8,19 +8,19 @@ is there, nothing is there that nobody sent, and the indexes go on from where th
 Writers own their keys, so that each knows what its key may hold: the last acknowledged value, or the one that was on its
 way when the server died. They set, compare-and-swap, delete, and append to in-order queues. --up: it dies within this
 time (1.2); a long run has large snapshots and wants more, else none is ever whole. FLAGs go to the server (default:
---snapshot-count 150). Prints the seed, what was done, and "N passed, N failed", one a cycle. Standard library only.
+--snapshot-count 150). The cycles are one case, because each builds on the one before. Standard library only.
 """
 import argparse
 import http.client
 import json
 import os
 import random
-import shutil
 import sys
 import tempfile
 import threading
 import time
 
+from lib.harness import run
 from system.cluster.lone_member import Lone, flatten
 
 WRITERS = 8
@@ -103,6 +103,32 @@ def compare(member, writers):
     return wrong
 
 
+def test_writes_survive_each_kill(member, options):
+    r = random.Random(options.seed)
+    known, queues = [{} for _ in range(WRITERS)], [{} for _ in range(WRITERS)]
+    acked = cycle = 0
+    last_index, end = 0, time.monotonic() + options.seconds
+    while cycle < options.cycles or time.monotonic() < end:
+        cycle += 1
+        member.start()
+        writers = [Writer(i, r.random(), member, known[i], queues[i]) for i in range(WRITERS)]
+        for w in writers:
+            w.start()
+        time.sleep(r.random() ** 2 * options.up)   # the random point: early ones are likelier
+        member.kill()
+        for w in writers:
+            w.join()
+        member.start()
+        wrong = [w.error for w in writers if w.error] + compare(member, writers)
+        assert not wrong, "\n".join([*wrong[:10], member.tail()])
+        index = member.index()
+        assert index >= max([last_index] + [w.index for w in writers]), member.tail()
+        last_index = index
+        acked += sum(w.acked for w in writers)
+        assert member.stop() == 0, member.tail()
+        print("cycle %d: %d acknowledged writes, index %d" % (cycle, acked, index), flush=True)
+
+
 def main():
     p = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     p.add_argument("--cycles", type=int, default=12 if os.environ.get("COPSE_SANITIZE", "no") == "no" else 5)
@@ -111,45 +137,14 @@ def main():
     p.add_argument("--up", type=float, default=1.2, help="seconds, at most, from a start to the kill")
     a, flags = p.parse_known_args()
     flags = flags or ["--snapshot-count", "150"]   # so that kills meet snapshots and purges, too
-    r = random.Random(a.seed)
     print("SEED=%d" % a.seed)
-    top = tempfile.mkdtemp(prefix="copse-recovery-")
-    member = Lone(top, flags)
-    known, queues = [{} for _ in range(WRITERS)], [{} for _ in range(WRITERS)]
-    passed = failed = acked = cycle = 0
-    last_index, end = 0, time.monotonic() + a.seconds
-    try:
-        while (cycle < a.cycles or time.monotonic() < end) and not failed:
-            cycle += 1
-            member.start()
-            writers = [Writer(i, r.random(), member, known[i], queues[i]) for i in range(WRITERS)]
-            for w in writers:
-                w.start()
-            time.sleep(r.random() ** 2 * a.up)   # the random point: early ones are likelier
-            member.kill()
-            for w in writers:
-                w.join()
-            member.start()
-            wrong = [w.error for w in writers if w.error] + compare(member, writers)
-            index = member.index()
-            if index < max([last_index] + [w.index for w in writers]):
-                wrong.append("the index fell to %d" % index)
-            last_index = index
-            acked += sum(w.acked for w in writers)
-            if member.stop() != 0:
-                wrong.append("a clean stop failed: " + member.tail())
-            passed, failed = passed + (not wrong), failed + bool(wrong)
-            for line in wrong[:10]:
-                print("cycle %d (seed %d): %s" % (cycle, a.seed, line))
-    finally:
-        if member.is_running():
-            member.kill()
-        if failed:
-            print(member.tail())
-        shutil.rmtree(top, ignore_errors=True)
-    print("%d cycles, %d acknowledged writes, index %d" % (cycle, acked, last_index))
-    print("%d passed, %d failed" % (passed, failed))
-    return 1 if failed else 0
+    with tempfile.TemporaryDirectory(prefix="copse-recovery-") as top:
+        member = Lone(top, flags)
+        try:
+            return run(names=[], args=[member, a])
+        finally:
+            if member.is_running():
+                member.kill()
 
 
 if __name__ == "__main__":

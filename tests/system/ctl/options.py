@@ -4,11 +4,11 @@
 $COPSE, or src/copse, the sources are in $TOP_SRCDIR."""
 import os
 import re
-import shutil
 import sys
 import tempfile
 
 from lib import forks
+from lib.harness import make_case, run
 from system.ctl.client_rig import DEAD
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
@@ -88,88 +88,74 @@ def offered(*words):
     return [line.split("\t")[0] for line in forks.run([COPSE, "__complete", *words]).stdout.splitlines()[1:]]
 
 
-class Count:
-    def __init__(self):
-        self.passed = self.failed = 0
-
-    def same(self, what, want, got):
-        if want == got:
-            self.passed += 1
-            return
-        self.failed += 1
-        print("FAIL %s: %s" % (what, ", ".join(["lacks %s" % w for w in sorted(set(want) - set(got))] +
-                                               ["has %s" % g for g in sorted(set(got) - set(want))])))
+def check_same(want, got):
+    assert sorted(want) == sorted(got), "lacks %s, has %s" % (sorted(set(want) - set(got)), sorted(set(got) - set(want)))
 
 
-def compare(count, told):
+def comparisons(told):
+    """Yields a name, the words that are wanted, and those that are there."""
     manuals = of_manuals()
-    count.same("man page: commands with options", sorted(told.options), sorted(manuals))
+    yield "man page: commands with options", told.options, manuals
     for command, want in told.options.items():
-        want = want | ONLY_COPSE.get(command, set())
-        count.same("copse help: options of %r" % command, sorted(want),
-                   sorted(options_in(forks.run([COPSE, "help", *(command or "options").split()]).stdout)))
-        count.same("man page: options of %r" % command, sorted(want), sorted(manuals.get(command, set())))
-        count.same("completion: options of %r" % command, sorted(want), sorted(spelled(offered(*command.split(), "-"))))
-    count.same("completion: commands", sorted({*told.names, "serve", "help"}), sorted(offered("")))
+        want, topic = want | ONLY_COPSE.get(command, set()), command or "options"
+        yield "help: " + topic, want, options_in(forks.run([COPSE, "help", *topic.split()]).stdout)
+        yield "man page: " + topic, want, manuals.get(command, set())
+        yield "completion: " + topic, want, spelled(offered(*command.split(), "-"))
+    yield "completion: commands", {*told.names, "serve", "help"}, offered("")
     for group, subs in told.groups.items():
-        count.same("completion: %s" % group, sorted([*subs, "help"]), sorted(offered(group, "")))
-    count.same("completion: serve", sorted(re.findall(r"^  (--\S+)", forks.run([COPSE, "serve", "--help"]).stdout, re.M)),
-               sorted(offered("serve", "-")))
+        yield "completion: " + group, [*subs, "help"], offered(group, "")
+    yield "completion: serve", re.findall(r"^  (--\S+)", forks.run([COPSE, "serve", "--help"]).stdout, re.M), offered("serve", "-")
 
 
 def usage_status(command):
     return 2 if command in ("verify", "dump", "restore") or command.startswith("service ") else 1
 
 
-def misuse(count, told):
+def ask(program, command, *words):
+    return forks.run([program, *command.split(), *words], dict(os.environ, COPSE_ENDPOINTS=DEAD))
+
+
+def check_help(shown, title):
+    assert shown.returncode == 0 and title in shown.stdout and shown.stderr == ""
+
+
+def check_refusal(program, command, words, complaint):
+    got = ask(program, command, *words)
+    assert got.returncode == usage_status(command) and complaint in got.stderr
+
+
+def misuses(told):
     """Every command explains itself, and names a wrong option or one that lacks its value. Both names of the program do."""
     for program, unknown, lacking in ((COPSE, "unknown option --%s", "--%s needs a value"),
                                       (told.client, "not defined: -%s", "needs an argument: -%s")):
         valued = 0
         for command in set(told.options) - {""}:
-            def ask(*words):
-                return forks.run([program, *command.split(), *words], dict(os.environ, COPSE_ENDPOINTS=DEAD))
-            what, shown = "%s %s " % (os.path.basename(program), command), ask("--help")
-            count.same(what + "--help", [0, True, ""], [shown.returncode, what + "- " in shown.stdout, shown.stderr])
+            what, shown = "%s %s " % (os.path.basename(program), command), ask(program, command, "--help")
+            yield make_case(what + "--help", check_help, shown, what + "- ")
             needs_value = [re.match(r"--([a-z0-9-]+)", row)[1] for row in spellings(shown.stdout) if re.search(r" [^-]\S*$", row)]
             valued += len(needs_value)
             for option, complaint in [("bogus", unknown), *((name, lacking) for name in needs_value)]:
-                got = ask("--" + option)
-                count.same(what + "--" + option, [usage_status(command), True], [got.returncode, complaint % option in got.stderr])
+                yield make_case(what + "--" + option, check_refusal, program, command, ["--" + option], complaint % option)
         assert valued > 100, "the help of %s is not understood" % program
 
 
-def misspell(count, told):
+def misspellings(told):
     """An option that is none is never passed over, wherever it stands."""
     two_words = {"set", "mk", "update", "push", "pull", "register", "member add", "member update"}
     for command in set(told.options) - {"", "exec-watch", "lock", "run"}:  # behind these stand the words of another program
         for words in ["--bogus"], ["a", "--bogus"], ["a", "b", "--bogus"], ["a", "--bogus", "b", "c"]:
             if command in two_words and words == ["a", "--bogus"]:
                 continue  # it is the second
-            got = forks.run([COPSE] + command.split() + words, dict(os.environ, COPSE_ENDPOINTS=DEAD))
-            count.same(" ".join([command] + words), [usage_status(command), True], [got.returncode, "-bogus" in got.stderr])
+            yield make_case(" ".join([command, *words]), check_refusal, COPSE, command, words, "-bogus")
 
 
 def main():
-    if not os.access(COPSE, os.X_OK):
-        print("no program at " + COPSE)
-        return 77
-    count = Count()
-    links = tempfile.mkdtemp(prefix="copse-ctl-link-")
-    try:
+    with tempfile.TemporaryDirectory(prefix="copse-ctl-link-") as links:
         client = os.path.join(links, "etcdctl")
         os.symlink(COPSE, client)
         told = Help(client)
-        if len(told.options) < 25 or "ttl" not in told.options["set"] or "endpoints" not in told.options[""]:
-            print("the help is not understood: %r" % told.options)
-            return 1
-        compare(count, told)
-        misuse(count, told)
-        misspell(count, told)
-    finally:
-        shutil.rmtree(links)
-    print("%d passed, %d failed" % (count.passed, count.failed))
-    return 1 if count.failed else 0
+        assert len(told.options) >= 25 and "ttl" in told.options["set"] and "endpoints" in told.options[""], "the help is not understood"
+        return run([*(make_case(name, check_same, want, got) for name, want, got in comparisons(told)), *misuses(told), *misspellings(told)])
 
 
 if __name__ == "__main__":
