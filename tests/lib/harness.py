@@ -13,7 +13,7 @@ import traceback
 
 from lib import threads
 
-PATIENCE_S = 180  # how long a condition may take to come true before a test fails
+PATIENCE_S = int(os.environ.get("PATIENCE_S") or 180)  # how long a condition may take to come true before a test fails
 threading.excepthook = threads.note_error
 atexit.register(threads.end_all, PATIENCE_S)
 

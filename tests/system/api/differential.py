@@ -23,7 +23,7 @@ import time
 from urllib.parse import quote, urlencode
 
 from lib.client import Client, ERRORS
-from lib.harness import Skipped
+from lib.harness import PATIENCE_S, Skipped
 from lib.member import Etcd, Member
 
 HEADERS = ("Content-Type", "X-Etcd-Index", "Allow", "Location")
@@ -32,7 +32,6 @@ VALUES = ["", "1", "2", "two", "<&>", "é\n", "\x00\x7f", "v" * 300]
 BOOLS = ["true", "false", "1", "0", "T", "yes", ""]
 FORM = "application/x-www-form-urlencoded"
 SETTLE_S = 0.04   # between a write and looking at the watches: a lower bound, never what is waited for at most
-PATIENCE_S = 180.0
 SHOWN_STEPS, SHOWN_CHARS = 60, 1500   # of a difference
 
 

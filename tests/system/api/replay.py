@@ -45,6 +45,7 @@ from urllib.parse import quote
 
 from lib import quick_passwords
 from lib.client import Client
+from lib.harness import PATIENCE_S
 from lib.member import Member
 
 INDEXES = ("modifiedIndex", "createdIndex", "index")
@@ -52,7 +53,6 @@ HEADERS = ("Content-Type", "X-Etcd-Index", "X-Etcd-Cluster-Id", "X-Raft-Index", 
 HIDDEN_KEYS = ("_h", "_hid")  # the cases leave them behind; a listing does not show them
 FIRST_INDEX = 50  # past the small literal indexes in the cases
 QUIET_S = 0.2  # how long a pending watch is listened to
-PATIENCE_S = 180  # for what must come
 LATE_S = 0.4  # for all requests of a case: with more, keys that live for a second are gone before it asks for them
 FEW = 100  # requests of a step, for --few
 TRIES = 10  # of a case that was late

@@ -5,11 +5,11 @@ import threading
 from urllib.parse import quote, urlsplit
 
 from lib.client import ERRORS, Client
+from lib.harness import PATIENCE_S
 from lib.ports import refusing_port
 
 DEAD_PORT = refusing_port()
 DEAD = "http://127.0.0.1:%d" % DEAD_PORT
-PATIENCE_S = 60.0
 # Options of a client: a busy machine may take longer than the two seconds of the default for any answer.
 PATIENT = ["--timeout", "%ds" % PATIENCE_S, "--total-timeout", "%ds" % (2 * PATIENCE_S)]
 ROOT = {"Authorization": "Basic " + base64.b64encode(b"root:toor").decode()}

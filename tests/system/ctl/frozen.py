@@ -8,9 +8,10 @@ import subprocess
 import sys
 import threading
 
+from lib.harness import PATIENCE_S
 from lib.mock import Mock
 from system.ctl import watch_rig
-from system.ctl.client_rig import PATIENCE_S, Failure
+from system.ctl.client_rig import Failure
 
 IMPATIENT = "--timeout", "400ms"  # a silent member is checked after that, later after 15 times as long, and has 3 times as long to answer
 SCRIPT = "sh", "-c", "echo $ETCD_WATCH_VALUE"

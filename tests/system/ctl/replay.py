@@ -56,11 +56,12 @@ import threading
 import time
 
 from lib import forks, quick_passwords
+from lib.harness import PATIENCE_S
 from lib.member import Member
 from lib.mock import Mock
 from lib.plain_program import plain_program
 from lib.relay import Relay
-from system.ctl.client_rig import DEAD, DEAD_PORT, PATIENCE_S, PATIENT, Api, Failure, Running
+from system.ctl.client_rig import DEAD, DEAD_PORT, PATIENT, Api, Failure, Running
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 FIRST_INDEX = 60  # beyond the small literal numbers in the cases, so that none of them is ever an index

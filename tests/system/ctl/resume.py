@@ -12,9 +12,9 @@ import tempfile
 import time
 from urllib.parse import parse_qs, urlsplit
 
-from lib.harness import wait_for
+from lib.harness import PATIENCE_S, wait_for
 from lib.mock import Mock
-from system.ctl.client_rig import PATIENCE_S, PATIENT, Failure, Running
+from system.ctl.client_rig import PATIENT, Failure, Running
 from system.ctl.watch_rig import COPSE, STOPS, Bench, main
 
 WAITING = b"Waiting for the cluster to come back:"

@@ -6,7 +6,7 @@ import os
 import sys
 
 from lib import forks, harness
-from system.ctl.client_rig import DEAD, PATIENCE_S, PATIENT
+from system.ctl.client_rig import DEAD, PATIENT
 from system.ctl.mock_member import ID, MockMember
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
@@ -39,7 +39,7 @@ FOREIGN_503 = [
 
 
 def run(words, *options, text="pw\n"):
-    return forks.run([COPSE] + PATIENT + list(options) + words.split(), input=text, timeout=PATIENCE_S)
+    return forks.run([COPSE] + PATIENT + list(options) + words.split(), input=text, timeout=harness.PATIENCE_S)
 
 
 def check(what, got, seen, count, text):

@@ -10,10 +10,11 @@ import subprocess
 import tempfile
 import time
 
+from lib.harness import PATIENCE_S
+
 PROGRAMS = ("chromium-headless-shell", "chromium")
 KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27}  # of keys that the browser itself reacts to
 CTRL = 2  # for Page.press
-PATIENCE_S = 120  # how long a condition may take to come true before a test fails
 # Gives the middle of the first match. Until window.aim is aborted, the mouse reaches nothing else.
 AIM = """selector => {
     const box = document.querySelector(selector)?.getBoundingClientRect();
