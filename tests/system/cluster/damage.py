@@ -147,7 +147,7 @@ class Base:
         return [json.loads(line) for line in out.split(b"\n") if line]
 
 
-# ---- the cases: (name, damage, what may be: "sound", "refused" or "either"; texts that must be said)
+# ---- the cases: (name, damage, what may be: "sound" or "refused"; texts that must be said)
 
 def flips_of_log(base, r):
     name = base.files(WAL)[-1]
@@ -211,6 +211,7 @@ def files_of_log(base, large, purged):
     yield "large: a segment in the middle is empty", cut(segments[1], 0), "refused", [segments[1]]
     yield "large: a segment in the middle is cut", cut(segments[1], 70000), "refused", [segments[1]]
     yield "large: the last segment is empty", cut(segments[-1], 0), "refused", [segments[-1]]
+    yield "large: the last segment is missing", missing(segments[-1]), "refused", ["is missing; put it back"]
     older, newer = purged.files(SNAP)
     yield "purged: no snapshot is left", missing(older, newer), "refused", [WAL, "the entries in between are lost"]
     yield "purged: the newest snapshot is missing", missing(newer), "sound", []
@@ -281,6 +282,9 @@ def one(base, damage, may, texts):
         shutil.copytree(os.path.join(base.top, "data"), os.path.join(top, "data"))
         damage(top)
         judge(base, top, may, texts)
+        if may == "refused":  # a service manager starts it again
+            os.remove(os.path.join(top, "log"))
+            judge(base, top, may, texts)
 
 
 def two_processes(base):
