@@ -119,7 +119,8 @@ def test_a_start_is_given_up():
     # A snapshot that nobody writes into: whoever reads it stands there.
     with tempfile.TemporaryDirectory() as top:
         snap = os.path.join(top, "member", "snap")
-        os.makedirs(snap)
+        with Member("--data-dir", top):
+            pass  # a snapshot without a log would be refused unread
         os.mkfifo(os.path.join(snap, "%016x-%016x.jsonl" % (1, 1)))
         for sig in signal.SIGTERM, signal.SIGINT:
             m = Manager()
@@ -208,7 +209,7 @@ def test_sockets_given_get_keepalive():
     server, numbers = handed_over("copse.socket:metrics", plain, timed)
     server.port = plain.getsockname()[1]
     with server:
-        for s, idle_s in (plain, 60), (timed, 7):
+        for s, idle_s in (plain, 30), (timed, 7):
             assert s.getsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE) == 1, idle_s
             assert s.getsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE) == idle_s
     for n in numbers:
