@@ -2,6 +2,7 @@
 # suites: quick address thread
 """`copse pull --lock`."""
 import contextlib
+import shlex
 import shutil
 import signal
 import sys
@@ -217,13 +218,13 @@ def test_nothing_waits_for_itself():
     with Service() as m:
         m.settle("good,")
         m.store("one,")
-        inner = " ".join(m.ctl_words("lock", "--wait", "0", "locks//web", "--"))
+        inner = shlex.join(m.ctl_words("lock", "--wait", "0", "locks//web", "--"))
         m.pull(*LOCK, "--reload", inner + " sh -c 'echo $COPSE_FENCE >fence; echo $COPSE_PULL_LOCK >variable'",
                "--health", "test ! -e fence || %s true" % inner, *SHORT)
         assert content(m.home / "fence").startswith(b"/locks/web@")
         with taken(m):  # a daemon that the reload has started
             variable = "COPSE_PULL_LOCK=" + content(m.home / "variable").decode().strip()
-            with Background(["env", variable, *inner.split(), "true"]) as daemon:
+            with Background(["env", variable, *shlex.split(inner), "true"]) as daemon:
                 assert daemon.ended() == 75
         m.store("two,")
         m.ctl("lock", LOCK[1], "--", *m.ctl_words("pull", *LOCK, "/web", "dest"))
