@@ -22,6 +22,8 @@ void matrix_add(const struct books *b)
     sums.acked += b->acked;
     sums.unknown += b->unknown;
     sums.refused += b->refused;
+    putchar('.'); /* tests/driver stops a program that is silent for long */
+    fflush(stdout);
 }
 
 static uint64_t number(const char *name, uint64_t otherwise)
@@ -32,7 +34,7 @@ static uint64_t number(const char *name, uint64_t otherwise)
 
 static void say(const char *part)
 {
-    printf("%s: %llu starts, %llu acknowledged, %llu without an outcome, %llu refused, 0 lost\n",
+    printf("\n%s: %llu starts, %llu acknowledged, %llu without an outcome, %llu refused, 0 lost\n",
            part, (unsigned long long)sums.starts, (unsigned long long)sums.acked,
            (unsigned long long)sums.unknown, (unsigned long long)sums.refused);
     fflush(stdout);
