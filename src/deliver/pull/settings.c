@@ -134,10 +134,11 @@ enum exit_status pull_settings_read(const struct opts *o, struct pull_settings *
 {
     struct recipe *recipe = &out->recipe;
     size_t keys = o->args_count > 1 || recipe_needs_key(o) ? 1 : 0;
+    bool hints = opts_get(o, "local-template")->set || opts_get(o, "live")->set;
     struct err e;
 
     if (o->args_count != keys + 1 || o->args[0][0] == '\0' || o->args[keys][0] == '\0')
-        return session_refuse(opts_get(o, "local-template")->set ? USAGE RECIPE_KEY_HINT : USAGE);
+        return session_refuse(hints ? USAGE RECIPE_KEY_HINT : USAGE);
     out->dest = o->args[keys];
     /* A misspelt option after an only argument would turn that into KEY. */
     if (!recipe_needs_key(o) && out->dest[0] == '-' && out->dest[1] != '\0' &&

@@ -46,6 +46,7 @@ static int check_options(const struct opts *o, struct err *e)
 static int read_options(struct job *job, struct session *s, const struct opts *line, struct err *e)
 {
     bool omits_key = line->args_count == 0 && !recipe_needs_key(line);
+    bool hints = opts_get(line, "local-template")->set || opts_get(line, "live")->set;
     size_t keys = opts_get(line, "config-file")->set || omits_key ? 0 : 1;
     const char *out = line->args_count > keys ? line->args[keys] : NULL;
     const struct opts *o = job->options = &job->file.own;
@@ -55,7 +56,7 @@ static int read_options(struct job *job, struct session *s, const struct opts *l
         return err_set(e, ERR_USAGE,
                        "give a key or a settings file: copse render [options] KEY [OUT], or copse "
                        "render --config-file FILE [options] [OUT]%s",
-                       opts_get(line, "local-template")->set ? RECIPE_KEY_HINT : "");
+                       hints ? RECIPE_KEY_HINT : "");
     if (strcmp(s->output, "simple") != 0)
         return err_set(e, ERR_USAGE, "render has no --output; --format json makes JSON");
     if (out != NULL && strcmp(out, "-") == 0)

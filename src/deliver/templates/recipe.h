@@ -12,8 +12,8 @@
 /* Follows an error such as that of jq, which a report may carry to another machine. */
 #define RECIPE_OUTPUT_HINT "; its output is on standard error, or in the machine's log"
 
-/* Follows a usage error if --local-template is given. */
-#define RECIPE_KEY_HINT "; KEY can be omitted only with --live, and without --layer"
+/* Follows a usage error if --local-template or --live is given. */
+#define RECIPE_KEY_HINT "; KEY can be omitted only with --local-template, --live and no --layer"
 
 /* clang-format off */
 #define RECIPE_LAYER_OPTIONS                                                                       \

@@ -182,8 +182,9 @@ def test_mistakes_keep_the_old_files(r):
         assert "--local-template" in r.fails(1, "exclude each other", *LOCAL, *LIVE, option)
     assert "unknown option" in r.ctl("pull", *LOCAL, *LIVE, "dest", "--wacth", status=1).stderr
     for words in LOCAL, (*LOCAL, *LIVE, "--layer", "@/pool"), (*LIVE, "--template", "@/t"):
-        r.fails(1, "usage: copse pull [options] KEY DEST", *words)
-        assert "give a key" in r.ctl("render", *words, status=1).stderr
+        assert "only with --local-template" in r.fails(1, "usage: copse pull [options] KEY DEST", *words)
+        refusal = r.ctl("render", *words, status=1).stderr
+        assert "give a key" in refusal and "only with --local-template" in refusal
 
 
 def test_the_destination_must_be_outside_the_template(r):
