@@ -183,24 +183,39 @@ static bool start_agent(struct pull *p, struct setup *setup)
     return agent_start(&p->agent, &setup->session, is_first && p->systemd.fd >= 0);
 }
 
-static bool setup_is_equal(const struct setup *a, const struct setup *b)
+static bool has_same_settings(const struct setup *a, const struct setup *b)
 {
     return span_eq(buf_as_span(&a->file.text), buf_as_span(&b->file.text)) &&
-           span_eq(buf_as_span(&a->file.host), buf_as_span(&b->file.host)) &&
-           local_template_is_equal(a->settings.recipe.local_template,
-                                   b->settings.recipe.local_template);
+           span_eq(buf_as_span(&a->file.host), buf_as_span(&b->file.host));
+}
+
+/* Takes an edited template from `next`. The session stays, because a new one would ask for the
+ * password again, and know only the given endpoints. Returns false if pull cannot go on. */
+static bool take_local_template(struct pull *p, struct recipe *next)
+{
+    struct recipe *recipe = &p->setup->settings.recipe;
+
+    if (local_template_is_equal(recipe->local_template, next->local_template))
+        return true;
+    (void)agent_stop(&p->agent, false);
+    inputs_free(recipe->local_template);
+    recipe->local_template = next->local_template;
+    next->local_template = NULL;
+    return start_agent(p, p->setup);
 }
 
 /* Settings that do not work leave the old ones in use. Returns false if those fail, too. */
 static bool reload_settings(struct pull *p)
 {
     struct setup *next = setup_read(p);
-    bool is_same = next != NULL && setup_is_equal(next, p->setup);
+    bool is_same = next != NULL && has_same_settings(next, p->setup);
     bool is_running = true, is_taken = false;
 
-    if (next != NULL && !is_same && !next->settings.rules.watches) {
+    if (is_same) {
+        is_running = take_local_template(p, &next->settings.recipe);
+    } else if (next != NULL && !next->settings.rules.watches) {
         session_refuse("a running pull cannot turn watch off");
-    } else if (next != NULL && !is_same && setup_open(next) == EXIT_FINE) {
+    } else if (next != NULL && setup_open(next) == EXIT_FINE) {
         (void)agent_stop(&p->agent, false);
         is_taken = start_agent(p, next);
         is_running = is_taken || start_agent(p, p->setup);

@@ -131,6 +131,23 @@ def test_an_account_needs_only_the_live_directory(_):
             arrives(r, "list a")
 
 
+def test_an_edit_does_not_ask_for_the_password_again(_):
+    with Member(program=plain_program()) as m:
+        r = Repository(m)
+        write_template(r, "old")
+        r.store({"pool/a": "a"})
+        m.enable_accounts(lb=(["/*"], []))
+        (r.home / "typed").write_text("lbpw\n")
+        words = m.ctl_words("-u", "lb", "pull", "--watch", *LOCAL, *r.words(LIVE), "dest")
+        with open(r.home / "typed", "rb") as typed, Background(words, cwd=r.home, env=r.env, stdin=typed) as pull:
+            pull.says("dest: index")
+            write_template(r, "new", pull)
+            wait_for(lambda: pull.text().count("dest: ") > 1, "nothing follows SIGHUP")
+            assert pull.text().count("Password") == 1
+            r.store({"pool/a": "b"})
+            arrives(r, "new b")
+
+
 def test_a_directory_may_be_a_volume_of_kubernetes(r):
     needs_jinja()
     real = r.home / "t/..2027"
