@@ -2,8 +2,10 @@
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"
+#include "base/saved_text.h"
 #include "client/tree/key_path.h"
 #include "deliver/checkout/read_path.h"
+#include "deliver/templates/template.h"
 
 #include <libgen.h>
 #include <limits.h>
@@ -59,6 +61,26 @@ int local_template_read(const char *path, struct inputs **out, struct err *e)
     document_fini(&files);
     mem_free(key);
     return rc;
+}
+
+void local_template_clean(struct inputs *template)
+{
+    struct content *top = template->items[0].content;
+    struct buf text = {0};
+
+    for (struct content *file = top; file < top + top->count; file++) {
+        bool is_included = span_contains(span_from(file->key, top->key.len), SPAN("/_"));
+
+        if (file->is_dir || (!is_included && !template_has_suffix(file->key)))
+            continue;
+        buf_clear(&text);
+        buf_span(&text, file->value);
+        /* Broken UTF-16 stays, for Jinja or jq to refuse if they read it. */
+        if (saved_text_clean(&text) && !span_eq(buf_as_span(&text), file->value))
+            file->value =
+                span_make(text_store_add(&template->texts, buf_as_span(&text), SPAN("")), text.len);
+    }
+    buf_fini(&text);
 }
 
 int local_template_check_dest(const struct inputs *template, const char *dest, struct err *e)

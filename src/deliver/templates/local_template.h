@@ -8,6 +8,9 @@
 
 /* `*out` gets one input, whose key is the path. The caller frees it with inputs_free. */
 int local_template_read(const char *path, struct inputs **out, struct err *e) CP_MUST_CHECK;
+/* Applies saved_text_clean to the templates and to the files for inclusion, because jq fails on
+ * CRLF, and Jinja prints a byte order mark. Files that are only copied keep their bytes. */
+void local_template_clean(struct inputs *template);
 /* Refuses a destination that would overwrite the template, or become a part of it. Either argument
  * may be NULL. */
 int local_template_check_dest(const struct inputs *template, const char *dest,

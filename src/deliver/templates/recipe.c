@@ -165,6 +165,8 @@ int recipe_read(const struct opts *o, const char *key, bool prints, struct recip
     out->prints = prints;
     out->reports_output = opts_flag(o, "report-output");
     out->render = opts_get(o, "render")->text;
+    if (out->local_template != NULL && out->render == NULL)
+        local_template_clean(out->local_template);
     return read_format(opts_text(o, "format"), out, e);
 }
 

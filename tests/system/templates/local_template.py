@@ -148,6 +148,21 @@ def test_an_edit_does_not_ask_for_the_password_again(_):
             arrives(r, "new b")
 
 
+def test_templates_may_be_saved_on_windows(r):
+    needs("jq")
+    needs_jinja()
+    (r.home / "_t/_parts").mkdir(parents=True)
+    r.store({"v/x": "1"})
+    files = {"a.j2": "#jinja2: trim_blocks: True\n{% call file('each') %}\n{% include '_parts/x' %}{% endcall %}\n",
+             "_parts/x": "{{ x }}\n", "b.jq": ".\n| .x\n", "copied": "c\n"}
+    for encoding in "utf-8-sig", "utf-16":
+        for name, text in files.items():
+            (r.home / "_t" / name).write_bytes(text.replace("\n", "\r\n").encode(encoding))
+        assert r.delivered("--local-template", "_t", "@/v") == {"each": b"1\n", "b": b"1\n", "copied": content(r.home / "_t/copied")}
+        assert r.printed("--local-template", "_t/b.jq", "@/v") == "1\n"
+    assert r.delivered("--local-template", "_t", "--render", 'cat "$COPSE_TEMPLATE"', "@/v")["b"] == content(r.home / "_t/b.jq")
+
+
 def test_a_directory_may_be_a_volume_of_kubernetes(r):
     needs_jinja()
     real = r.home / "t/..2027"
