@@ -262,8 +262,13 @@ void waldir_undo_link(const char *data_dir)
     /* A server that was started in the same moment may be using the link. */
     bool is_in_use = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
     /* A restore would refuse an empty member directory, and the tools expect wal in any other. */
-    if (!is_in_use && is_link(wal) && unlink(wal) == 0 && rmdir(member) < 0)
-        (void)mkdir(wal, 0700);
+    if (!is_in_use && is_link(wal) && unlink(wal) == 0) {
+        (void)diskio_system.sync_dir(NULL, member);
+        if (rmdir(member) == 0)
+            (void)diskio_system.sync_dir(NULL, data_dir);
+        else if (mkdir(wal, 0700) == 0)
+            (void)diskio_system.sync_dir(NULL, member);
+    }
     if (fd >= 0)
         close(fd);
     mem_free(lock);

@@ -26,8 +26,9 @@ PUBLIC = "everybody may read it"
 EXCEPTIONS = [
     (r".*/(member/|member\.part\.|log\.part\.)lock", {BYTES, NAME, REMOVAL, SILENT}, "it means something only while its process runs"),
     (r"wal-dir/lock", {BYTES, SILENT}, "the same, but its name shows that the disk is mounted"),
+    (r".*/member/wal/lock", {NAME}, "that is wal-dir/lock, opened again through the link"),
     (r".*/member/(time|lineage)", {BYTES, NAME}, "a start does without them: see src/storage/disk/README.md"),
-    (r".*\.seq", {NAME, REMOVAL, SILENT}, "a start does without the note of a segment, and ignores one that is left over"),
+    (r".*\.seq", {NAME, REMOVAL}, "a start does without the note of a segment, and ignores one that is left over"),
     (r".*\.log", {BYTES, NAME, GROUP}, "messages are for people, and must not slow the server down"),
     (r".*\.(tmp|new)|.*/\.copse-draft|\.dest\.copse/new/.*|backup\.jsonl\.part", {DRAFT}, "the next run removes it"),
     (r".*/log\.part(/.*)?", {REMOVAL}, "the log has been moved out of it, and a start ignores it"),
