@@ -85,7 +85,7 @@ BUILT_SOURCES =
 # A use of freed memory is found until 16 MB more are freed: with the 256 MB of the address sanitizer, much of the time
 # goes into new pages.
 AM_TESTS_ENVIRONMENT = \
-	TOP_SRCDIR=$$(realpath '$(abs_top_srcdir)'); export TOP_SRCDIR; \
+	TOP_SRCDIR=$$(cd '$(abs_top_srcdir)' && pwd); export TOP_SRCDIR; \
 	TOP_BUILDDIR='$(abs_top_builddir)'; export TOP_BUILDDIR; \
 	COPSE='$(abs_top_builddir)/src/copse$(EXEEXT)'; export COPSE; \
 	PYTHONPATH="$$TOP_SRCDIR/tests" PYTHONDONTWRITEBYTECODE=1; export PYTHONPATH PYTHONDONTWRITEBYTECODE; \
