@@ -24,7 +24,8 @@ static struct {
 static int open_or_not(void *ctx, const char *path, int flags, mode_t mode)
 {
     int rv = 0;
-    if ((flags & O_CREAT) && strstr(path, "/wal/") != NULL && strstr(path, "01.tmp") == NULL) {
+    if ((flags & O_CREAT) && strstr(path, "/wal/") != NULL && strstr(path, ".tmp") != NULL &&
+        strstr(path, "01.tmp") == NULL) {
         pthread_mutex_lock(&disk.lock);
         while (disk.held)
             pthread_cond_wait(&disk.changed, &disk.lock);
