@@ -87,7 +87,9 @@ int options_blame_data_dir(const struct options *o, struct err *e)
                        getegid());
             shell_word(&cure, span_of(o->data_dir));
         } else {
-            buf_printf(&cure, "; user %u must own the data directory and all that is in it",
+            buf_printf(&cure,
+                       "; is the right disk mounted? If so, user %u must own the data directory "
+                       "and all that is in it",
                        geteuid());
         }
         disk_advise_command(e, buf_cstr(&cure));

@@ -235,6 +235,7 @@ def test_no_advice_takes_the_directory_of_another_user():
             assert "belongs to another user" in said and "chown" not in said, said
             assert "must own it" in said and "Set --data-dir" not in said, "another directory would be an empty, open store"
         assert "must own the data directory" in advice(ETCD_DATA_DIR=top + "/restored")
+        assert "disk mounted?" in advice(ETCD_DATA_DIR=top + "/absent"), "an empty mount point belongs to root"
 
         os.makedirs(top + "/own/proxy/cluster.d")
         subprocess.run(["chown", "-R", str(NOBODY), top + "/own"], check=True)
