@@ -104,15 +104,16 @@ static enum line_kind kind_of(const struct event_reply *e)
     return strcmp(e->action, "get") == 0 ? LINE_STATE : LINE_CHANGE;
 }
 
-/* Fails at FAIL_BEGUN if the connection is lost. It looks at the members when that is due, and not at
- * the next line, because one event would then make many watchers ask together. */
+/* Fails at FAIL_BEGUN if the connection is lost. It looks at the members when that is due, and not
+ * at the next line, because one event would then make many watchers ask together. */
 static int read_line(struct session *s, struct change_stream *c, struct span *line, struct fail *f)
 {
     uint64_t end_ns = c->deadline_ns > 0 ? c->deadline_ns : UINT64_MAX;
     uint64_t silence_ns = silence_max_ns(&s->client, c);
 
     for (;;) { /* a long line may keep arriving */
-        session_follow_members(s);
+        if (session_follow_members(s) && !s->client.is_lasting)
+            client_close_look(&s->client);
 
         uint64_t wake_ns = num_min(c->reply.heard_ns + silence_ns, s->client.follow_ns);
         int rc = http_read_line(&c->reply, num_min(wake_ns, end_ns), line, f);

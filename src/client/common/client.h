@@ -126,8 +126,8 @@ void client_name_refused_user(const struct client *c, const struct http_reply *r
 int client_check_cluster(struct client *c, const char *endpoint, struct http_reply *reply,
                          struct fail *f) CP_MUST_CHECK;
 /* For client_do: changes to the cluster of REPLY if ours is gone, and returns whether it has. May
- * ask all endpoints, until `deadline_ns` at most. A client that `spreads` calls client_search first,
- * and may take longer. */
+ * ask all endpoints, until `deadline_ns` at most. A client that `spreads` calls client_search
+ * first, and may take longer. */
 bool client_take_new_cluster(struct client *c, const struct http_reply *reply,
                              uint64_t deadline_ns);
 
@@ -160,6 +160,9 @@ int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;
  * a minute, and returns whether it has. Takes `timeout_ns` at most. After a failure the known
  * endpoints remain. Does nothing with --no-sync. */
 bool client_follow_members(struct client *c, int64_t timeout_ns);
+/* Closes the connection after a look at the members, because a second one for each watch would fill
+ * the server and lock writers out. Over TLS, it also puts off the next look. */
+void client_close_look(struct client *c);
 
 /* Looks for the cluster as a new process would, and adds the endpoints that it finds. It removes
  * none, because renewals under way point to their texts. A name server that hangs can block it for

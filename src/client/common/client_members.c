@@ -15,6 +15,8 @@
 /* The period varies, so that clients that have started together do not ask together. */
 #define FOLLOW_MIN_MS 25000
 #define FOLLOW_MAX_MS 30000
+/* With an RSA key, the handshakes of 1000 watches would otherwise take 11 % of a processor. */
+#define FOLLOW_TLS_EXTRA_S 60
 /* Where the advertised addresses drop packets, each look holds up the command in vain. */
 #define SLOW_CHOICE_MS  250
 #define FOLLOW_SELDOM_S 600
@@ -166,6 +168,13 @@ bool client_follow_members(struct client *c, int64_t timeout_ns)
     c->deadline_ns = before.deadline_ns;
     fail_fini(&f);
     return true;
+}
+
+void client_close_look(struct client *c)
+{
+    http_disconnect(c->http);
+    if (endpoints_count_https(&c->endpoints) > 0 && !c->origin.no_sync)
+        c->follow_ns += FOLLOW_TLS_EXTRA_S * (uint64_t)NS_PER_S;
 }
 
 /* Goes on after an endpoint that refuses, where a request alone would stop. */

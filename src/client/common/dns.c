@@ -68,7 +68,8 @@ void dns_discover_again(const char *domain, bool insecure, struct endpoints *kno
 {
     struct endpoints found = {0};
     struct buf ignored = {0};
-    bool is_valid = look_up("_etcd-client-ssl", "https", domain, true, &found, &ignored) != ERR_USAGE;
+    bool is_valid =
+        look_up("_etcd-client-ssl", "https", domain, true, &found, &ignored) != ERR_USAGE;
 
     if (is_valid && insecure)
         is_valid = look_up("_etcd-client", "http", domain, true, &found, &ignored) != ERR_USAGE;

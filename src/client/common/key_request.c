@@ -97,7 +97,8 @@ int key_request_wait(struct session *s, const char *key, bool recursive, uint64_
 {
     struct key_request r = {.method = "GET", .key = key, .wait = true};
 
-    session_follow_members(s);
+    if (session_follow_members(s)) /* the wait may go to another member than the look */
+        http_disconnect(s->client.http);
     pair_bool(&r.query, "recursive", recursive);
     pair_bool(&r.query, "wait", true);
     pair_number(&r.query, "waitIndex", index);

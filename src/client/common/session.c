@@ -421,12 +421,9 @@ int session_find_members(struct session *s, struct fail *f)
     return rc;
 }
 
-void session_follow_members(struct session *s)
+bool session_follow_members(struct session *s)
 {
-    struct client *c = &s->client;
-
-    if (client_follow_members(c, c->origin.timeout_ns) && !c->is_lasting)
-        http_disconnect(c->http);
+    return client_follow_members(&s->client, opts_int(s->global, "total-timeout"));
 }
 
 enum exit_status session_open_with_fallback(struct session *s)

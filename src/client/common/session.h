@@ -51,9 +51,8 @@ void session_copy(const struct session *s, struct session *out);
  * advertised URL may be out of reach, and a name or a proxy outlives the addresses of all members.
  * After a failure the known endpoints remain, and are worth trying unless fail_is_unreached. */
 int session_find_members(struct session *s, struct fail *f) CP_MUST_CHECK;
-/* Calls client_follow_members. Only a lasting session keeps that connection, because a second one
- * for each watch would fill the server and lock writers out. */
-void session_follow_members(struct session *s);
+/* Calls client_follow_members with --total-timeout. */
+bool session_follow_members(struct session *s);
 /* Opens the session for a command with exactly ARGS arguments, and starts its clock. Another number
  * is refused by session_refuse_count. */
 enum exit_status session_begin(struct session *s, const struct opts *o, size_t args,

@@ -304,12 +304,13 @@ static void take_request(struct locker *l, uint64_t request)
 
 static void rest(struct locker *l)
 {
+    struct client *client = &l->session.client;
     struct fail f = {0};
 
     set_wakeable(l, true);
-    if (http_pause(l->session.client.http, IDLE_MS)) {
+    if (http_pause(client->http, IDLE_MS) && clock_mono_ns(&clock_system) >= client->follow_ns) {
         (void)follow_members(l, &f); /* a failure shows when the lock is needed */
-        http_disconnect(l->session.client.http);
+        client_close_look(client);
     }
     fail_fini(&f);
 }

@@ -74,7 +74,7 @@ class World(contextlib.ExitStack):
     def check(self, server, may_fail=()):
         """Gives each command what it waits for. A single watch may always fail, and the holder must notice that its lock is gone."""
         server.insist("/k", "AFTER")
-        for key in "/taken", "/service":
+        for key in "/taken?prevValue=x", "/service":  # on an empty server, /taken may be the waiter's own lock
             server.ask("DELETE", "/v2/keys" + key)
         self.client(*self.options, "pull", "--watch", "--report", "/reports/new", "/k", "new")
 
@@ -212,7 +212,7 @@ def test_tls_is_switched_on(_, world):
     flags, server = world.certificates(), world.enter_context(Member())
     world.start(server, "--ca-file", "ca.pem", "--endpoints", "%s,https://127.0.0.1:%d" % (server.url, server.port))
     world.restart_with_tls(server, flags)
-    world.check(server)
+    world.check(server, may_fail=["get --wait"])
 
 
 def test_the_given_gateway_refuses(_, world):
@@ -297,6 +297,14 @@ def test_a_look_leaves_no_connection(_, world):
     for command in commands:
         command.says("Cluster-Endpoints", 2)
     wait_for(lambda: relay.count_open() == server.watchers() == len(commands), "one connection for each command", patience_s=20)
+
+
+def test_a_watch_looks_less_often_over_tls(_, world):
+    secure, plain = world.enter_context(Member()), world.enter_context(Member())
+    world.restart_with_tls(secure, world.certificates())
+    usual = watch(world, plain, "--endpoints", plain.url)
+    watch(world, secure, "--ca-file", "ca.pem", "--endpoints", secure.url).says("Cluster-Endpoints", 3)
+    assert usual.text().count("Cluster-Endpoints") >= 4
 
 
 def test_a_failed_look_leaves_the_watch_alone(_, world):
