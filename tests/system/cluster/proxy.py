@@ -819,6 +819,7 @@ def over_tls(member):
                 assert p.get("/a") == str(i)
             else:
                 assert p.ask("GET", "/v2/keys/")[0] == 503 and "proxy.no_member_list" in p.log(), p.log()
+                assert "remove %s/proxy" % p.data in p.log()
 
 
 def test_over_tls():
