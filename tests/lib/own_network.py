@@ -52,7 +52,7 @@ def packed(name):
 
 class NameServer(threading.Thread):
     """Every name but those of MISSING is at 127.0.0.1, or where ADDRESSES says; RECORDS: (port, target) of services. While it is
-    UNWELL it has no answer. ASKED lists the names of all queries."""
+    UNWELL it has no answer. It drops queries for the names of SILENT. ASKED lists the names of all queries."""
 
     def __init__(self):
         super().__init__(daemon=True)
@@ -61,6 +61,7 @@ class NameServer(threading.Thread):
         self.asked = []
         self.missing = set()
         self.refused = set()
+        self.silent = set()
         self.unwell = False
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 53))
@@ -79,6 +80,8 @@ class NameServer(threading.Thread):
                 at += 1 + query[at]
             name = ".".join(name).lower()
             self.asked.append(name)
+            if name in self.silent:
+                continue
             data = []
             if kind == A and not name.startswith("_") and name not in self.missing:
                 data = [socket.inet_aton(self.addresses.get(name, "127.0.0.1"))]

@@ -9,6 +9,7 @@
 #include "base/proto/v2.h"
 #include "base/text_quote.h"
 #include "base/voice.h"
+#include "client/common/dns.h"
 #include "client/common/password.h"
 #include "client/common/refusal.h"
 #include "client/common/reply.h"
@@ -88,6 +89,7 @@ bool client_reload_password(struct client *c)
 
 void client_fini(struct client *c)
 {
+    dns_abandon(c->origin.lookup);
     endpoints_fini(&c->origin.endpoints);
     endpoints_fini(&c->given);
     buf_fini(&c->lacks);

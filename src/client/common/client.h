@@ -15,6 +15,7 @@
 struct client_origin {
     struct endpoints endpoints; /* the given ones, or the SRV records as they were last read */
     const char *domain;         /* of --discovery-srv; or NULL */
+    struct dns_lookup *lookup;  /* of its records, while that is under way */
     bool is_insecure, no_sync;  /* --insecure-discovery, --no-sync */
     int64_t timeout_ns;         /* --total-timeout */
 };
@@ -163,10 +164,11 @@ bool client_follow_members(struct client *c, int64_t timeout_ns);
 /* Closes the connection after a look at the members, because a second one for each watch would fill
  * the server and lock writers out. Over TLS, it also puts off the next look. */
 void client_close_look(struct client *c);
+/* After a look that was in vain: if it was slow too, the next one comes only in ten minutes. */
+void client_postpone_slow_look(struct client *c, uint64_t began_ms);
 
 /* Looks for the cluster as a new process would, and adds the endpoints that it finds. It removes
- * none, because renewals under way point to their texts. A name server that hangs can block it for
- * a minute. */
+ * none, because renewals under way point to their texts. */
 void client_search(struct client *c);
 /* Calls client_search every 10 s while a client that `spreads` gets no answer, which it learns from
  * client_note_reply. client_do calls both itself. */

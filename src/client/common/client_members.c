@@ -18,7 +18,7 @@
 /* With an RSA key, the handshakes of 1000 watches would otherwise take 11 % of a processor. */
 #define FOLLOW_TLS_EXTRA_S 60
 /* Where the advertised addresses drop packets, each look holds up the command in vain. */
-#define SLOW_CHOICE_MS  250
+#define SLOW_LOOK_MS    250
 #define FOLLOW_SELDOM_S 600
 /* Longer than an ordinary restart, and well below FOLLOWED_CLUSTER_GONE_S. */
 #define SEARCH_EACH_S 10
@@ -70,6 +70,12 @@ static void warn_of_http(const struct client *c, const struct endpoint *chosen)
                 chosen->text);
 }
 
+void client_postpone_slow_look(struct client *c, uint64_t began_ms)
+{
+    if (clock_mono_ms() - began_ms >= SLOW_LOOK_MS)
+        c->follow_ns = http_deadline_ns(FOLLOW_SELDOM_S * NS_PER_S);
+}
+
 /* An address that no member advertises is left if possible, although it has answered: it may be a
  * proxy that is read-only, limits bodies, or hides the client's certificate. A member that does not
  * tell its condition may be cut off, so it gets only its share of the commands. */
@@ -97,8 +103,8 @@ static void move_to_members(struct client *c, const struct endpoints *advertised
         c->pinned = endpoints_find(&c->endpoints, &advertised->items[at]);
         c->knows_members = true;
         warn_of_http(c, &advertised->items[at]);
-    } else if (clock_mono_ms() - began_ms >= SLOW_CHOICE_MS) {
-        c->follow_ns = http_deadline_ns(FOLLOW_SELDOM_S * NS_PER_S);
+    } else {
+        client_postpone_slow_look(c, began_ms);
     }
     endpoints_fini(&all);
 }
@@ -196,7 +202,8 @@ void client_search(struct client *c)
     struct client_origin *origin = &c->origin;
 
     if (origin->domain != NULL && wait_left_ns(c) > DNS_HANG_S * (uint64_t)NS_PER_S)
-        dns_discover_again(origin->domain, origin->is_insecure, &origin->endpoints);
+        dns_discover_again(&origin->lookup, origin->domain, origin->is_insecure,
+                           &origin->endpoints);
     if (origin->endpoints.count == 0)
         return;
 

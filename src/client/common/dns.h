@@ -12,5 +12,13 @@
  * words in WHY. */
 int dns_discover(const char *domain, bool insecure, struct endpoints *out,
                  struct buf *why) CP_MUST_CHECK;
-/* Replaces KNOWN by the present records, if it finds any. Prints nothing. */
-void dns_discover_again(const char *domain, bool insecure, struct endpoints *known);
+
+struct dns_lookup;
+
+/* Replaces KNOWN by the present records, if it finds any. Prints nothing. It waits only for a
+ * moment, because an outage often includes the name server. A slower look-up goes on in *PENDING,
+ * which is NULL at first, and a later call takes its result. */
+void dns_discover_again(struct dns_lookup **pending, const char *domain, bool insecure,
+                        struct endpoints *known);
+/* Does not wait for the look-up. PENDING may be NULL. */
+void dns_abandon(struct dns_lookup *pending);

@@ -1,5 +1,6 @@
 /* session: see session.h. */
 #include "client/common/session.h"
+#include "base/clock.h"
 #include "base/env.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -423,7 +424,14 @@ int session_find_members(struct session *s, struct fail *f)
 
 bool session_follow_members(struct session *s)
 {
-    return client_follow_members(&s->client, opts_int(s->global, "total-timeout"));
+    struct client *c = &s->client;
+    uint64_t began_ms = clock_mono_ms();
+    bool has_looked = client_follow_members(c, c->origin.timeout_ns);
+
+    /* A new connection can hang while the watch is healthy, as when the name server is down. */
+    if (has_looked && !c->is_lasting && c->last_status == 0)
+        client_postpone_slow_look(c, began_ms);
+    return has_looked;
 }
 
 enum exit_status session_open_with_fallback(struct session *s)

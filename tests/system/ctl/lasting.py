@@ -14,12 +14,12 @@ import tempfile
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import Skipped, needs, run, wait_for
-from lib.member import Member, copse, environment, free_url
+from lib.member import PATIENT, Member, copse, environment, free_url
 from lib.mock import Mock
 from lib.own_network import NameServer, own_network
 from lib.relay import Relay
 
-SRV = "_etcd-client._tcp."
+SRV, TLS_SRV = "_etcd-client._tcp.", "_etcd-client-ssl._tcp."
 LOOK = "GET /v2/members"
 COMMANDS = {
     "watch": "watch --after-index 1 /late",
@@ -328,6 +328,43 @@ def test_no_look_with_no_sync_or_silent_members(_, world):
     usual = world.enter_context(Member())
     watch(world, usual, "--endpoints", usual.url).says("Cluster-Endpoints", 3)
     assert (tunnel.count(LOOK), direct.count(LOOK)) == (1, 0)
+
+
+def test_a_look_that_hangs_is_not_repeated_soon(_, world):
+    server, relay = behind_relay(world)
+    command = watch(world, server, "--endpoints", relay.url)
+    silent = world.enter_context(Relay(server.address))
+    silent.freeze()
+    relay.target = ("127.0.0.1", silent.port)
+    command.says("Cluster-Endpoints", 2)
+    usual = world.enter_context(Member())
+    watch(world, usual, "--endpoints", usual.url).says("Cluster-Endpoints", 3)
+    assert silent.count(LOOK) == 1
+
+
+def test_a_silent_name_server_holds_up_nothing(names, world):
+    server = world.enter_context(Member())
+    words = [os.environ["COPSE"], *PATIENT, *publish(names, "silent.test", server), *COMMANDS["register"].split()]
+    command = world.enter_context(Background(words, env=environment(RES_OPTIONS="timeout:30 attempts:5")))
+    command.says("is registered")
+    names.silent.add(TLS_SRV + "silent.test")
+    server.stop()
+    wait_for(lambda: names.asked.count(TLS_SRV + "silent.test") > 1, "the records are not read again")
+    server.start()
+    command.says("is registered", 2)
+    command.terminate()
+    assert command.ended() == 0
+    assert names.asked.count(SRV + "silent.test") == 1  # this query would follow the one that hangs
+
+
+def test_records_that_come_late_are_used(names, world):
+    server = world.enter_context(Member())
+    command = watch(world, server, *publish(names, "late.test", server))
+    names.silent.add(TLS_SRV + "late.test")
+    move(server, free_url())
+    publish(names, "late.test", server)
+    server.put("/k", "AFTER")
+    command.says("AFTER")
 
 
 def test_no_records_are_read_under_a_lock_or_late_in_a_wait(names, world):
