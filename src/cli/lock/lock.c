@@ -29,7 +29,7 @@ struct holder {
     struct lease *lease;
     struct lock_job job;
     int timer;
-    bool no_sync, debug, refused, lost;
+    bool debug, refused, lost;
     struct buf why_lost; /* printed when the job is over: standard error may block */
 };
 
@@ -66,8 +66,7 @@ static void wait_for_events(struct holder *h)
 
     switch (lease_wait(h->lease, fds, CP_COUNT(fds))) {
     case LEASE_RENEWED:
-        if (!h->no_sync)
-            lease_follow_members(h->lease);
+        lease_follow_members(h->lease);
         break;
     case LEASE_REFUSED:
         h->refused = true;
@@ -149,8 +148,7 @@ static enum exit_status run_with(struct session *s, const struct opts *o, struct
 {
     const char *const *command = o->args + 1;
     uint64_t until_ns = lease_clock_ns() + (uint64_t)opts_int(o, "at-least");
-    struct holder h = {
-        .lease = l, .no_sync = opts_flag(s->global, "no-sync"), .debug = s->client.debug};
+    struct holder h = {.lease = l, .debug = s->client.debug};
 
     fence_add(buf_as_span(&l->key), l->created_index);
 
