@@ -126,6 +126,8 @@ struct sim_member {
     uint64_t read_index; /* highest store index a reader saw */
     bool leads;
     bool knows_time; /* of the cluster; otherwise it guesses */
+    uint64_t time_began_at;       /* jumped_at of the time that it knows */
+    int64_t start_ahead_ns;       /* the time with which it started, less its time since boot */
     int64_t last_known_ns;        /* the cluster's time before a reboot; 0 after other starts */
     int64_t start_wall_offset_ns; /* it guesses by that; time_booted checks it */
     uint64_t lead_term, lead_since;

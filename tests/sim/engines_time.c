@@ -37,10 +37,28 @@ void time_night(void)
     sim_say(1, "a night passes");
 }
 
+static int64_t ahead_of_boot_ns(const struct sim_member *m)
+{
+    return engine_now_ns(m->engine) - (int64_t)clock_boot_ns(&m->clock);
+}
+
+/* A follower that was cut off while the cluster's time began anew cannot correct a guess, so its
+ * message leaves the receiver guessing. That excuses only a receiver that is no further ahead than
+ * its own guess. */
 void time_heard(struct sim_member *m, const struct peer_message *p)
 {
-    if (p->time_ns != 0 && !m->leads) /* a leader only hears its own words again */
+    if (p->time_ns == 0 || m->leads) /* a leader only hears its own words again */
+        return;
+    const struct sim_member *from = member_by_id(p->from);
+    uint64_t began_at = from != NULL ? from->time_began_at : sim->jumped_at;
+    bool is_from_leader = (p->type == PEER_APPEND || p->type == PEER_SNAPSHOT) &&
+                          p->term >= consensus_term(m->engine->env.consensus);
+    bool keeps_guess =
+        began_at < sim->jumped_at && ahead_of_boot_ns(m) <= m->start_ahead_ns + (int64_t)SLACK;
+    if (is_from_leader || (!m->knows_time && !keeps_guess)) {
         m->knows_time = true;
+        m->time_began_at = began_at;
+    }
 }
 
 void __wrap_cluster_time_start(struct cluster_time *t, const struct clock *clock,
@@ -56,13 +74,14 @@ void __wrap_cluster_time_start(struct cluster_time *t, const struct clock *clock
     if (found->note.at_ns == 0 || found->note.boot_id != m->time.boot_id)
         m->knows_time = false;
     else if (!m->knows_time) /* it led by a guess, and ended before its first entry */
-        sim->jumped_at = sim->now;
+        m->time_began_at = sim->jumped_at = sim->now;
     m->start_wall_offset_ns = found->wall_offset_ns;
     m->last_known_ns = 0;
     if (found->note.at_ns != 0 && found->note.boot_id != m->time.boot_id)
         m->last_known_ns =
             found->stamp_ns > found->note.at_ns ? found->stamp_ns : found->note.at_ns;
     __real_cluster_time_start(t, clock, found);
+    m->start_ahead_ns = cluster_time_peek(t) - (int64_t)clock_boot_ns(clock);
 }
 
 int64_t time_offset_after(const struct log_entry *e, int64_t before_ns)
@@ -141,7 +160,7 @@ static void maybe_jumps(struct sim_member *m, uint64_t first)
         sim_fail("TIME-WRONG m%u begins %lld ms behind its clock", m->n,
                  (long long)ahead / (long long)MS);
     sim_say(1, "m%u begins the cluster's time anew at entry %lu", m->n, first);
-    sim->jumped_at = sim->now;
+    m->time_began_at = sim->jumped_at = sim->now;
     m->knows_time = true;
 }
 
