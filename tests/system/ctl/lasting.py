@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow address long
+# suites: slow address thread long
 """A command that waits follows a change of its world, or exits with an error. It never stays stuck where a restart would work.
 Each case of the table makes one change while all such commands run. The cases mostly wait for the client's own periods."""
 import contextlib
@@ -385,7 +385,9 @@ def main():
     with tempfile.TemporaryDirectory() as scratch:
         if not own_network(scratch):
             raise Skipped("no network of its own")
-        return run(jobs=8, args=[NameServer()], each=World)
+        # Only these make the thread that reads the records outlast its caller's wait.
+        threaded = [test_a_silent_name_server_holds_up_nothing, test_records_that_come_late_are_used]
+        return run(threaded if os.environ.get("COPSE_SANITIZE") == "thread" else None, jobs=8, args=[NameServer()], each=World)
 
 
 if __name__ == "__main__":
