@@ -11,6 +11,7 @@ from lib.cluster import Cluster
 from lib.harness import Skipped
 from lib.member import Member
 from system.cluster.lease import ERROR_S, Lease
+from system.cluster.preload import needs_preloading
 
 LIBRARY = (glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + [None])[0]
 HOUR = 3600
@@ -84,6 +85,7 @@ def needs_faketime():
         raise Skipped("libfaketime is not installed")
     if os.environ.get("COPSE_SANITIZE", "no") != "no":
         raise Skipped("libfaketime does not go together with the sanitizers")
+    needs_preloading(Member.program)
 
 
 @contextlib.contextmanager
