@@ -65,6 +65,15 @@ class World(contextlib.ExitStack):
             self.commands[name].says("wait=true")
         self.commands["rollout"].says("/v2/watch")
 
+    def advance_watches(self, server):
+        """An empty server with the same settings has the same cluster ID, so only its lower index shows that the data is new.
+        This takes the watches to an index that it does not reach before they have reconnected."""
+        for _ in range(500):
+            server.put("/other")
+        server.put("/k", "LAST")
+        for name in WATCHES:
+            self.commands[name].says("LAST")
+
     def shows(self, name, value):
         if name.startswith("pull"):
             file = self.home / COMMANDS[name].split()[-1]
@@ -273,6 +282,7 @@ def test_a_backup_is_restored(_, world):
 def test_the_data_is_wiped(_, world):
     server = world.enter_context(Member())
     world.start(server, "--endpoints", server.url)
+    world.advance_watches(server)
     server.stop()
     shutil.rmtree(server.data)
     world.check(server.start())
