@@ -164,10 +164,12 @@ def bad_link(site, outgoing=True, incoming=True, queue_bytes=0):
     """The switch passes 200 kbit/s of the sick member's OUTGOING and INCOMING peer connections. Without a queue it drops all their
     packets, as a firewall does. Clients are not affected."""
     ports = {m: site.machines[m.address[0]].port for m in site.cluster.all}
+    # tbf splits the kernel's packets of up to 64 KiB, each of which would silence the link for seconds.
+    queue = f"tbf rate 200kbit burst 2000 limit {queue_bytes}" if queue_bytes else "bfifo limit 0"
     lines = []
     for port in ports.values():
         lines += [f"qdisc add dev {port} root handle 1: htb", f"class add dev {port} parent 1: classid 1:1 htb rate 200kbit",
-                  f"qdisc add dev {port} parent 1:1 bfifo limit {queue_bytes}"]
+                  f"qdisc add dev {port} parent 1:1 {queue}"]
     for caller, called in [(site.sick, m) for m in site.sound if outgoing] + [(m, site.sick) for m in site.sound if incoming]:
         for sender, receiver, field in (caller, called, "dport"), (called, caller, "sport"):
             lines.append(f"filter add dev {ports[receiver]} parent 1: protocol ip u32 "
@@ -191,7 +193,7 @@ def slow_link(site):
     def write_too_much():
         site.write_ballast(200000)
         time.sleep(1)
-    with looping([Loop(write_too_much)]), bad_link(site, queue_bytes=70000):
+    with looping([Loop(write_too_much)]), bad_link(site, queue_bytes=15000):
         yield
 
 
