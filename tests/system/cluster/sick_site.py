@@ -193,7 +193,7 @@ def slow_link(site):
     def write_too_much():
         site.write_ballast(200000)
         time.sleep(1)
-    with looping([Loop(write_too_much)]), bad_link(site, queue_bytes=15000):
+    with looping([Loop(write_too_much)]), bad_link(site, queue_bytes=70000):
         yield
 
 
