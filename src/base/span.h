@@ -37,6 +37,12 @@ static inline int span_cmp(struct span a, struct span b)
     return c != 0 ? c : (a.len > b.len) - (a.len < b.len);
 }
 
+/* span_cmp for qsort and bsearch on an array of spans. */
+static inline int span_cmp_items(const void *a, const void *b)
+{
+    return span_cmp(*(const struct span *)a, *(const struct span *)b);
+}
+
 static inline bool span_starts(struct span s, struct span prefix)
 {
     return s.len >= prefix.len && (prefix.len == 0 || memcmp(s.ptr, prefix.ptr, prefix.len) == 0);
@@ -52,6 +58,34 @@ static inline bool span_contains(struct span s, struct span part)
 static inline struct span span_from(struct span s, size_t from)
 {
     return (struct span){from > 0 ? s.ptr + from : s.ptr, s.len - from};
+}
+
+static inline bool span_ends(struct span s, struct span suffix)
+{
+    return s.len >= suffix.len && span_eq(span_from(s, s.len - suffix.len), suffix);
+}
+
+#define SPAN_WHITESPACE " \t\n\v\f\r"
+
+/* Returns S without those bytes at its end that occur in SET. NUL is never trimmed. */
+static inline struct span span_trim_end(struct span s, const char *set)
+{
+    while (s.len > 0 && memchr(set, s.ptr[s.len - 1], strlen(set)) != NULL)
+        s.len--;
+    return s;
+}
+
+/* The same at both ends. */
+static inline struct span span_trim(struct span s, const char *set)
+{
+    while (s.len > 0 && memchr(set, s.ptr[0], strlen(set)) != NULL)
+        s = span_from(s, 1);
+    return span_trim_end(s, set);
+}
+
+static inline struct span span_trim_space(struct span s)
+{
+    return span_trim(s, SPAN_WHITESPACE);
 }
 
 /* Returns the bytes before the first `separator`, or all. `*rest` becomes what follows it. */
