@@ -32,7 +32,7 @@ static void take_line(struct span *rest, struct buf *out)
             line = span_from(line, BYTE_ORDER_MARK.len);
         if (line.len > 0 && line.ptr[line.len - 1] == '\r')
             line.len--;
-        if (is_comment(peer_url_trim(line)))
+        if (is_comment(span_trim_space(line)))
             continue;
         buf_span(out, line);
         if (!continues(line))
@@ -71,7 +71,7 @@ static void add_value(struct buf *out, struct span value)
 
 static void add_setting(struct buf *out, struct span line, const char *variables)
 {
-    struct span key = peer_url_trim(span_cut(&line, '=')), value = peer_url_trim(line);
+    struct span key = span_trim_space(span_cut(&line, '=')), value = span_trim_space(line);
 
     if (key.len == 0 || !is_kept(key, value))
         return;
@@ -92,7 +92,7 @@ void unit_text_copy(struct buf *out, struct span unit, const char *variables)
     while (unit.len > 0) {
         take_line(&unit, &joined);
 
-        struct span line = peer_url_trim(buf_as_span(&joined));
+        struct span line = span_trim_space(buf_as_span(&joined));
 
         if (span_starts(line, SPAN("[")))
             is_service = span_eq(line, SPAN("[Service]"));
@@ -150,7 +150,7 @@ struct span unit_text_program(struct span shown)
 
     const char *last = memrchr(words.ptr, ';', words.len);
 
-    words = peer_url_trim(span_from(words, (size_t)(last + 1 - words.ptr)));
+    words = span_trim_space(span_from(words, (size_t)(last + 1 - words.ptr)));
     if (!span_eq(span_cut(&words, ' '), SPAN("exec")))
         return SPAN("");
     return span_cut(&words, ' ');

@@ -108,16 +108,11 @@ static void add_member(struct buf *line, const struct host *h, struct span url)
         buf_span(line, parts.host);
 }
 
-static int compare_urls(const void *a, const void *b)
-{
-    return span_cmp(*(const struct span *)a, *(const struct span *)b);
-}
-
 int variables_plan_join(struct host *h, const struct peers *members, struct buf *line)
 {
     struct peers sorted = *members;
 
-    qsort(sorted.urls, join_length(members), sizeof(sorted.urls[0]), compare_urls);
+    qsort(sorted.urls, join_length(members), sizeof(sorted.urls[0]), span_cmp_items);
     buf_lit(line, "COPSE_JOIN=");
     for (unsigned i = 0; i < join_length(members); i++) {
         buf_add(line, ",", i > 0);

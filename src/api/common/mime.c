@@ -30,14 +30,6 @@ static struct span skip_space(struct span s)
     return s;
 }
 
-static struct span trim_space(struct span s)
-{
-    s = skip_space(s);
-    while (s.len > 0 && is_space(s.ptr[s.len - 1]))
-        s.len--;
-    return s;
-}
-
 /* Cuts the token off the front of *S; empty when there is none. */
 static struct span take_token(struct span *s)
 {
@@ -138,7 +130,7 @@ static const char *check_params(struct span rest)
     const char *wrong = NULL;
     for (rest = skip_space(rest); rest.len > 0; rest = skip_space(rest)) {
         if (!take_param(&rest, &name)) {
-            if (!span_eq(trim_space(rest), SPAN(";")))
+            if (!span_eq(span_trim_space(rest), SPAN(";")))
                 wrong = "mime: invalid media parameter";
             break;
         }
@@ -155,7 +147,7 @@ const char *mime_parse(struct span value, bool *is_form)
     *is_form = span_eq(value, SPAN(FORM_TYPE)); /* as nearly all clients write it */
     if (*is_form || value.len == 0)
         return NULL;
-    struct span rest = value, before = span_cut(&rest, ';'), type = trim_space(before);
+    struct span rest = value, before = span_cut(&rest, ';'), type = span_trim_space(before);
     const char *wrong = check_type(type);
     if (wrong != NULL)
         return wrong;

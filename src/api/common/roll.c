@@ -6,14 +6,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-static int by_bytes(const void *a, const void *b)
-{
-    return span_cmp(*(const struct span *)a, *(const struct span *)b);
-}
-
 void roll_sort_urls(struct span *urls, unsigned n)
 {
-    qsort(urls, n, sizeof(urls[0]), by_bytes);
+    qsort(urls, n, sizeof(urls[0]), span_cmp_items);
 }
 
 void roll_row_read(struct roll_row *row, uint64_t id, struct blob *info)

@@ -35,7 +35,7 @@ static bool check_type(struct span type, struct api_reply *reply)
     struct buf given = {0};
     struct span rest = type, media = span_cut(&rest, ';');
     bool has_parameter = media.len < type.len;
-    buf_span(&given, has_parameter ? peer_url_trim(media) : type);
+    buf_span(&given, has_parameter ? span_trim_space(media) : type);
     /* quirk: upper case is only accepted with a parameter */
     for (size_t i = 0; has_parameter && i < given.len; i++)
         given.ptr[i] = (char)tolower((unsigned char)given.ptr[i]);
@@ -96,7 +96,7 @@ static bool read_urls(struct span body, struct command_member *m, struct buf *te
         size_t from = text->len;
         if (gojson_kind(&urls) == GOJSON_STRING) /* null is an empty URL, which ends the loop */
             gojson_string(&urls, text);
-        struct span url = peer_url_trim(span_from(buf_as_span(text), from));
+        struct span url = span_trim_space(span_from(buf_as_span(text), from));
         if (peer_url_check(url, why) && n < COMMAND_MEMBER_URLS) {
             peer_url_fold(text->ptr + (url.ptr - text->ptr), url.len);
             m->peer_urls[m->n_peer_urls++] = url;

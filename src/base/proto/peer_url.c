@@ -218,19 +218,10 @@ static bool has_port(struct span host)
     return first_of(outer, '[') == outer.len && first_of(outer, ']') == outer.len;
 }
 
-struct span peer_url_trim(struct span s)
-{
-    while (s.len > 0 && is_one_of(s.ptr[0], " \t\n\v\f\r"))
-        s = span_from(s, 1);
-    while (s.len > 0 && is_one_of(s.ptr[s.len - 1], " \t\n\v\f\r"))
-        s.len--;
-    return s;
-}
-
 static bool check_url(struct span s, bool is_plain, struct buf *why)
 {
     static const char *const schemes[] = {"http", "https", "unix", "unixs"};
-    struct span url = peer_url_trim(s);
+    struct span url = span_trim_space(s);
     size_t hash = first_of(url, '#');
     struct check c = {.text = head_of(url, hash), .why = why, .is_plain = is_plain};
     struct parts parts = {.opaque = false};
@@ -263,7 +254,7 @@ bool peer_url_lacks_scheme(struct span s)
 
 bool peer_url_check_typed(struct span s, struct buf *why)
 {
-    struct span url = peer_url_trim(s);
+    struct span url = span_trim_space(s);
     bool is_plain = voice_get() == VOICE_PLAIN;
     if (!is_plain || !peer_url_lacks_scheme(url))
         return check_url(url, is_plain, why);

@@ -6,8 +6,6 @@
 
 #include <stdbool.h>
 
-/* Without the blanks around it. */
-struct span peer_url_trim(struct span s);
 /* True when S, trimmed, is a URL for peers; else false, and etcd's words are appended to WHY. */
 bool peer_url_check(struct span s, struct buf *why);
 /* The same for a URL that the user has typed: the plain voice leaves out the words of Go's parser. */

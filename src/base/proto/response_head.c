@@ -1,18 +1,6 @@
 #include "base/proto/response_head.h"
 
-static bool is_space(char c)
-{
-    return c == ' ' || c == '\t' || c == '\n';
-}
-
-static struct span trimmed(struct span s)
-{
-    while (s.len > 0 && is_space(s.ptr[0]))
-        s = span_from(s, 1);
-    while (s.len > 0 && is_space(s.ptr[s.len - 1]))
-        s.len--;
-    return s;
-}
+#define BLANKS " \t\n"
 
 bool response_head_add(struct buf *head, struct span line)
 {
@@ -24,7 +12,7 @@ bool response_head_add(struct buf *head, struct span line)
         return false;
     if (head->len > 0 && (span_starts(line, SPAN(" ")) || span_starts(line, SPAN("\t"))))
         head->ptr[head->len - 1] = ' '; /* the line continues the last field */
-    buf_span(head, trimmed(span_cut(&line, '\r')));
+    buf_span(head, span_trim(span_cut(&line, '\r'), BLANKS));
     buf_lit(head, "\n");
     return true;
 }
@@ -35,7 +23,7 @@ bool response_head_next(struct span *rest, struct span *name, struct span *value
         if (!span_contains(line, SPAN(":")))
             continue;
         *name = span_cut(&line, ':');
-        *value = trimmed(line);
+        *value = span_trim(line, BLANKS);
         return true;
     }
     return false;

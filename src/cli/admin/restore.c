@@ -32,7 +32,7 @@ static int take_urls(const char *text, struct span *urls, unsigned *n, struct er
         else if (!peer_url_check(url, &why))
             rv = err_set(e, ERR_USAGE, "--initial-advertise-peer-urls: %s", buf_cstr(&why));
         else
-            urls[*n] = peer_url_trim(url);
+            urls[*n] = span_trim_space(url);
     }
     buf_fini(&why);
     return rv;

@@ -121,8 +121,7 @@ int member_list_read(struct member_list *list, struct span text, struct err *e)
     while (text.len > 0) {
         struct span line = span_cut(&text, '\n');
 
-        while (line.len > 0 && isspace((unsigned char)line.ptr[line.len - 1]))
-            line.len--;
+        line = span_trim_end(line, SPAN_WHITESPACE);
         if (line.len == 0 || line.ptr[0] == '#')
             continue;
 

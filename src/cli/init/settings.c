@@ -8,10 +8,8 @@
 
 void settings_path(struct buf *out, const char *dir, const char *subfolder, const char *name)
 {
-    struct span rest = span_of(dir);
+    struct span rest = span_trim_end(span_of(dir), "/");
 
-    while (rest.len > 0 && rest.ptr[rest.len - 1] == '/')
-        rest.len--;
     /* scp takes what stands before a colon for a host. */
     if (dir[0] == '-' || (dir[0] != '/' && strchr(dir, ':') != NULL))
         buf_lit(out, "./");

@@ -63,11 +63,6 @@ enum exit_status member_list_run(struct session *s, const struct opts *o)
     return status;
 }
 
-static int compare_spans(const void *a, const void *b)
-{
-    return span_cmp(*(const struct span *)a, *(const struct span *)b);
-}
-
 /* The example is the user's own HOST:PORT, if only the scheme is missing. */
 static int check_url(struct span url, struct buf *why)
 {
@@ -99,12 +94,12 @@ static int add_urls(struct buf *out, const char *list, size_t count, struct buf 
     for (size_t i = 0; i < count && rc == 0; i++) {
         size_t n = count == 1 ? strlen(list) : strcspn(list, ",");
 
-        urls[i] = peer_url_trim((struct span){list, n});
+        urls[i] = span_trim_space((struct span){list, n});
         rc = check_url(urls[i], why);
         list += list[n] == ',' ? n + 1 : n;
     }
     if (rc == 0) {
-        qsort(urls, count, sizeof(*urls), compare_spans);
+        qsort(urls, count, sizeof(*urls), span_cmp_items);
         for (size_t i = 0; i < count; i++) {
             buf_char(out, i == 0 ? '[' : ',');
             jsonw_str(out, urls[i]);
@@ -214,7 +209,7 @@ static void add_flag(struct buf *line, const char *flag, const char *value)
 static void show_short_form(const json_t *members, const char *id, const char *name,
                             const char *url)
 {
-    struct peer_url own = peer_url_split(peer_url_trim(span_of(url)));
+    struct peer_url own = peer_url_split(span_trim_space(span_of(url)));
     struct buf address = {0}, join = {0}, line = {0}, advice = {0};
     json_t *m;
     size_t i;
@@ -258,7 +253,7 @@ static void show_short_form(const json_t *members, const char *id, const char *n
 static bool warn_of_client_port(const struct session *s, const json_t *members, const char *id,
                                 const char *peer_url)
 {
-    uint64_t port = port_of(peer_url_split(peer_url_trim(span_of(peer_url))));
+    uint64_t port = port_of(peer_url_split(span_trim_space(span_of(peer_url))));
     json_t *m, *url;
     size_t i, k;
 

@@ -148,10 +148,7 @@ int endpoints_add(struct endpoints *e, struct span entry, struct buf *why)
     struct endpoint one = {0};
     struct buf text = {0};
 
-    while (span_starts(entry, SPAN(" ")))
-        entry = span_from(entry, 1);
-    while (entry.len > 0 && entry.ptr[entry.len - 1] == ' ')
-        entry.len--;
+    entry = span_trim(entry, " ");
 
     size_t scheme = scheme_length(entry);
 

@@ -84,11 +84,6 @@ static bool next_block(const char **rest, struct block *out)
     return false;
 }
 
-static bool ends_with(struct span s, struct span tail)
-{
-    return s.len >= tail.len && span_eq(span_from(s, s.len - tail.len), tail);
-}
-
 /* One of the two files of an identity, and Go's words for what it may lack. */
 static const struct input {
     const char *name, *type, *other_type;
@@ -108,7 +103,7 @@ static int find_block(const char *pem, const struct input *in, struct block *out
     size_t skips = 0;
 
     while (next_block(&pem, out)) {
-        if (ends_with(out->type, span_of(in->type))) {
+        if (span_ends(out->type, span_of(in->type))) {
             buf_fini(&skipped);
             return 0;
         }
@@ -117,7 +112,7 @@ static int find_block(const char *pem, const struct input *in, struct block *out
     }
     if (skips == 0)
         buf_printf(why, "tls: failed to find any PEM data in %s input", in->name);
-    else if (skips == 1 && ends_with(buf_as_span(&skipped), span_of(in->other_type)))
+    else if (skips == 1 && span_ends(buf_as_span(&skipped), span_of(in->other_type)))
         buf_printf(why, "tls: %s", in->switched);
     else
         buf_printf(why,

@@ -7,7 +7,6 @@
 #include "client/program/descendants.h"
 #include "client/program/program_priv.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -174,8 +173,7 @@ static void hand_over_to_cat(struct program_job *job, enum program_stream stream
 
 static void find_last_line(struct span tail, struct buf *out)
 {
-    while (tail.len > 0 && isspace((unsigned char)tail.ptr[tail.len - 1]))
-        tail.len--;
+    tail = span_trim_end(tail, SPAN_WHITESPACE);
 
     size_t start = tail.len;
 

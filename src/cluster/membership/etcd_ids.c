@@ -17,12 +17,6 @@ static uint64_t first_eight(const void *bytes, size_t n)
     return be64toh(id);
 }
 
-static int by_bytes(const void *a, const void *b)
-{
-    const struct span *x = a, *y = b;
-    return span_cmp(*x, *y);
-}
-
 static int by_value(const void *a, const void *b)
 {
     const uint64_t *x = a, *y = b;
@@ -33,7 +27,7 @@ uint64_t etcd_member_id(const struct span *peer_urls, size_t n, struct span toke
 {
     CP_ASSERT(n > 0);
     struct span *sorted = mem_dup(peer_urls, n * sizeof(*peer_urls));
-    qsort(sorted, n, sizeof(*sorted), by_bytes);
+    qsort(sorted, n, sizeof(*sorted), span_cmp_items);
     struct buf b = {0};
     for (size_t i = 0; i < n; i++)
         buf_span(&b, sorted[i]);

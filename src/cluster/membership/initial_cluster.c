@@ -24,8 +24,8 @@ static int take_item(struct span text, struct item *out, const char *flag, struc
 {
     struct buf why = {0};
     out->url = text;
-    out->name = peer_url_trim(span_cut(&out->url, '='));
-    out->url = peer_url_trim(out->url);
+    out->name = span_trim_space(span_cut(&out->url, '='));
+    out->url = span_trim_space(out->url);
     int rv = 0;
     if (!peer_url_check_typed(out->url, &why))
         rv = err_set(e, ERR_USAGE, "--%s: %.*s: %s; write NAME=http://HOST:PORT,...", flag,

@@ -10,11 +10,6 @@
 
 /* ---- lists ---- */
 
-static int by_bytes(const void *a, const void *b)
-{
-    return span_cmp(*(const struct span *)a, *(const struct span *)b);
-}
-
 /* What etcd's set makes of a list: sorted, each text once, never null. */
 struct set {
     struct span *v; /* sorted only by set_pack */
@@ -80,7 +75,7 @@ static bool set_take(struct set *s, struct texts revoke, struct span *what)
 
 static struct texts set_pack(struct set *s, struct buf *b)
 {
-    qsort(s->v, s->n, sizeof(s->v[0]), by_bytes);
+    qsort(s->v, s->n, sizeof(s->v[0]), span_cmp_items);
     buf_clear(b);
     for (uint32_t i = 0; i < s->n; i++)
         texts_pack(b, s->v[i]);

@@ -36,8 +36,7 @@ static enum exit_status conclude(const struct loader *l, bool good)
 
 static bool has_secret_suffix(struct span name)
 {
-    return name.len > SECRET_SUFFIX.len &&
-           span_eq(span_from(name, name.len - SECRET_SUFFIX.len), SECRET_SUFFIX);
+    return name.len > SECRET_SUFFIX.len && span_ends(name, SECRET_SUFFIX);
 }
 
 static bool is_encrypted(const struct loader *l, const struct content *node)

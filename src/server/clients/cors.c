@@ -2,22 +2,13 @@
 
 #include <strings.h>
 
-static struct span trim(struct span s)
-{
-    while (s.len > 0 && s.ptr[0] == ' ')
-        s = span_from(s, 1);
-    while (s.len > 0 && s.ptr[s.len - 1] == ' ')
-        s.len--;
-    return s;
-}
-
 struct span cors_allow_origin(const char *allowed, struct span origin)
 {
     struct span listed = {0};
     if (allowed == NULL)
         return listed;
     while (*allowed != '\0') {
-        struct span item = trim(span_make(allowed, strcspn(allowed, ",")));
+        struct span item = span_trim(span_make(allowed, strcspn(allowed, ",")), " ");
         if (span_eq(item, SPAN("*")))
             return item; /* to everybody, browser or not, as etcd does */
         if (item.len > 0 && span_eq(item, origin))
@@ -51,7 +42,7 @@ bool cors_names_condition(struct span headers)
     while (headers.len > 0) {
         const char *comma = memchr(headers.ptr, ',', headers.len);
         size_t n = comma != NULL ? (size_t)(comma - headers.ptr) : headers.len;
-        struct span name = trim(span_make(headers.ptr, n));
+        struct span name = span_trim(span_make(headers.ptr, n), " ");
         if (equal_nocase(name, "if-match") || equal_nocase(name, "if-none-match"))
             return true;
         headers = span_from(headers, comma != NULL ? n + 1 : n);

@@ -52,7 +52,7 @@ static void add_to_list(struct buf *list, struct span value)
 static bool names_other_cluster(struct span ids, const char *own_id)
 {
     while (ids.len > 0) {
-        if (!span_eq_nocase(peer_url_trim(span_cut(&ids, ',')), own_id))
+        if (!span_eq_nocase(span_trim_space(span_cut(&ids, ',')), own_id))
             return true;
     }
     return false;

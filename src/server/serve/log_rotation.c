@@ -97,7 +97,7 @@ static bool is_aside(const struct parts *p, const char *file)
     struct span s = span_of(file);
     size_t stamp = strlen(STAMP_PATTERN);
     if (s.len != p->name.len + 1 + stamp + p->ext.len || !span_starts(s, p->name) ||
-        s.ptr[p->name.len] != '-' || !span_eq(span_from(s, s.len - p->ext.len), p->ext))
+        s.ptr[p->name.len] != '-' || !span_ends(s, p->ext))
         return false;
     for (size_t i = 0; i < stamp; i++) {
         char c = s.ptr[p->name.len + 1 + i];

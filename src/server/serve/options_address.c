@@ -129,8 +129,8 @@ static int add_peer_url(struct buf *url, struct member_address *a, struct span m
     if (member_address_read(a, member, JOIN_FORM, e) != 0)
         return err_wrap(e, "--join %.*s", (int)member.len, member.ptr);
     /* Whoever writes HOST:2380 means the usual peer port. */
-    bool names_peer_port = a->ports[CLIENT_PORT] == MEMBER_CLIENT_PORT + 1 &&
-                           span_eq(span_from(member, member.len - strlen(":2380")), SPAN(":2380"));
+    bool names_peer_port =
+        a->ports[CLIENT_PORT] == MEMBER_CLIENT_PORT + 1 && span_ends(member, SPAN(":2380"));
     member_address_url(url, a, names_peer_port ? CLIENT_PORT : PEER_PORT, tls);
     if (names_peer_port)
         a->ports[CLIENT_PORT] = 0;
@@ -154,7 +154,7 @@ static int take_join(struct options *o, struct loopback *loopback, struct err *e
 
         size_t start = urls.len;
 
-        rv = add_peer_url(&urls, &a, peer_url_trim(span_cut(&rest, ',')), tls, e);
+        rv = add_peer_url(&urls, &a, span_trim_space(span_cut(&rest, ',')), tls, e);
         if (rv == 0)
             note_member(loopback, o, span_from(buf_as_span(&urls), start), a.ports[CLIENT_PORT]);
     }
@@ -172,8 +172,8 @@ static void note_initial_cluster(struct loopback *loopback, const struct options
     for (struct span rest = span_of(o->initial_cluster); rest.len > 0;) {
         struct span url = span_cut(&rest, ',');
 
-        if (!span_eq(peer_url_trim(span_cut(&url, '=')), span_of(o->name)))
-            note_member(loopback, o, peer_url_trim(url), 0);
+        if (!span_eq(span_trim_space(span_cut(&url, '=')), span_of(o->name)))
+            note_member(loopback, o, span_trim_space(url), 0);
     }
 }
 

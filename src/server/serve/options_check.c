@@ -79,7 +79,7 @@ static int parse_urls(struct url_list *list, char *text, const char *flag, struc
         more = memchr(rest.ptr, ',', rest.len) != NULL; /* behind the last one, too */
         struct span url = span_cut(&rest, ',');
         peer_url_fold(text + (url.ptr - text), url.len);
-        rv = add_url(list, peer_url_trim(url), flag, e);
+        rv = add_url(list, span_trim_space(url), flag, e);
     }
     return rv;
 }

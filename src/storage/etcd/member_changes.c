@@ -30,7 +30,7 @@ bool member_was_removed_before(struct etcd_store *s, struct span path)
     char member[PATH_MAX_BYTES];
     if (!span_starts(path, SPAN(MEMBERS "/")) || path.len >= sizeof(member) ||
         path.len < sizeof(ATTRIBUTES) ||
-        !span_eq(span_from(path, path.len - (sizeof(ATTRIBUTES) - 1)), SPAN(ATTRIBUTES)))
+        !span_ends(path, SPAN(ATTRIBUTES)))
         return false;
     memcpy(member, path.ptr, path.len);
     member[path.len - (sizeof(ATTRIBUTES) - 1)] = '\0';

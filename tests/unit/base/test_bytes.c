@@ -185,3 +185,22 @@ TEST(list_keeps_order)
     ck_assert_uint_eq(at, 3);
     ck_assert(list_empty(&head));
 }
+
+TEST(a_span_knows_its_end)
+{
+    ck_assert(span_ends(SPAN("a.j2"), SPAN(".j2")));
+    ck_assert(span_ends(SPAN(".j2"), SPAN(".j2")));
+    ck_assert(span_ends(span_make(NULL, 0), SPAN("")));
+    ck_assert(!span_ends(SPAN("j2"), SPAN(".j2")));
+    ck_assert(!span_ends(SPAN("a.j2x"), SPAN(".j2")));
+}
+
+TEST(a_span_is_trimmed_only_of_the_given_bytes)
+{
+    ck_assert(span_eq(span_trim_space(SPAN(" \t\na b\v\f\r")), SPAN("a b")));
+    ck_assert(span_eq(span_trim_space(SPAN(" \0a\0 ")), SPAN("\0a\0")));
+    ck_assert(span_eq(span_trim(SPAN(" \ta\t "), " "), SPAN("\ta\t")));
+    ck_assert(span_eq(span_trim_end(SPAN("/a//"), "/"), SPAN("/a")));
+    ck_assert_uint_eq(span_trim_space(SPAN("  ")).len, 0);
+    ck_assert_uint_eq(span_trim_space(span_make(NULL, 0)).len, 0);
+}
