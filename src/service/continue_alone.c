@@ -32,7 +32,7 @@ static int check_data(struct host *h)
 
 static const struct command_member *find_self(const struct host *h)
 {
-    return peers_find_id(&h->data.members, h->data.member_id);
+    return remote_members_find(&h->data.members, h->data.member_id);
 }
 
 /* Where the others reach this member. The settings may lack that after the first start. */

@@ -291,11 +291,11 @@ static int check(struct joining *j, struct host *h, const struct peers *given)
  * older. */
 static bool has_begun(const struct joining *j, const struct host *h)
 {
-    const struct command_member *stored = peers_find_id(&h->data.members, j->member_id);
+    const struct command_member *stored = remote_members_find(&h->data.members, j->member_id);
 
     if (h->data.member_id != j->member_id || h->data.members.cluster_id != j->cluster->cluster_id)
         return false;
-    return peers_find_id(j->cluster, j->member_id)->name.len == 0 || stored == NULL ||
+    return remote_members_find(j->cluster, j->member_id)->name.len == 0 || stored == NULL ||
            stored->n_client_urls == 0;
 }
 

@@ -6,22 +6,15 @@
 
 #include <errno.h>
 
-static bool has_address(const struct span *urls, unsigned n, struct span url)
-{
-    for (unsigned i = 0; i < n; i++)
-        if (initial_cluster_same_address(urls[i], url))
-            return true;
-    return false;
-}
-
 bool peers_have(const struct peers *p, struct span url)
 {
-    return has_address(p->urls, p->n, url);
+    return initial_cluster_has_address(p->urls, p->n, url);
 }
 
 bool peers_is_own(const struct host *h, struct span url)
 {
-    return has_address(h->options.advertise_peer.text, h->options.advertise_peer.n, url);
+    return initial_cluster_has_address(h->options.advertise_peer.text, h->options.advertise_peer.n,
+                                       url);
 }
 
 void peers_add(struct peers *p, struct span url)
@@ -132,14 +125,6 @@ const struct command_member *peers_find_own(const struct remote_members *members
     return NULL;
 }
 
-const struct command_member *peers_find_id(const struct remote_members *members, uint64_t id)
-{
-    for (const struct command_member *m = members->m; m < members->m + members->n; m++)
-        if (m->id == id)
-            return m;
-    return NULL;
-}
-
 unsigned peers_count_started(const struct remote_members *members)
 {
     unsigned n = 0;
@@ -165,7 +150,7 @@ int peers_wait_until_started(struct host *h, uint64_t own_id, unsigned n_members
     int rv;
 
     while ((rv = peers_ask_self(h, answer)) == 0) {
-        const struct command_member *own = peers_find_id(&answer->remote, own_id);
+        const struct command_member *own = remote_members_find(&answer->remote, own_id);
         bool has_started = own != NULL && own->n_client_urls > 0 &&
                            peers_count_started(&answer->remote) >= n_members;
 

@@ -39,8 +39,6 @@ void peers_fini(struct peers *p);
 /* Returns the member that has exactly the peer URLs of this host's settings, or NULL. */
 const struct command_member *peers_find_own(const struct remote_members *members,
                                             const struct host *h);
-/* Returns NULL if there is no such member. */
-const struct command_member *peers_find_id(const struct remote_members *members, uint64_t id);
 /* Returns how many members have told the cluster of their start, for which they need a leader. */
 unsigned peers_count_started(const struct remote_members *members);
 /* Asks the server at this member's own address. OUT->remote needs remote_members_fini. */

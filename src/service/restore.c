@@ -68,15 +68,6 @@ static int choose_members(struct restoring *r, struct host *h, const struct opts
                                    &r->members, &r->self);
 }
 
-static bool lists_one_of(const struct remote_members *cluster, const struct peers *members)
-{
-    for (const struct command_member *m = cluster->m; m < cluster->m + cluster->n; m++)
-        for (unsigned i = 0; i < m->n_peer_urls; i++)
-            if (peers_have(members, m->peer_urls[i]))
-                return true;
-    return false;
-}
-
 /* A restored member lists this one, which it has not seen start. */
 static bool awaits_this_member(const struct restoring *r, const struct host *h,
                                const struct remote_members *cluster)
@@ -106,8 +97,8 @@ static int check_others(struct restoring *r, struct host *h, const struct peers 
     for (unsigned i = 0; rv == 0 && i < others.n; i++) {
         const struct join_answer *a = &others.answers[i];
 
-        if (a->is_silent ||
-            (!peers_have(members, others.urls[i]) && !lists_one_of(&a->remote, members)))
+        if (a->is_silent || (!peers_have(members, others.urls[i]) &&
+                             !remote_members_have_address(&a->remote, members->urls, members->n)))
             continue;
         if (a->rv != 0) {
             rv = peers_refuse_unclear(&others, i, h);

@@ -43,9 +43,8 @@ static const struct command_member *find_address(const struct remote_members *me
                                                  struct span url)
 {
     for (const struct command_member *m = members->m; m < members->m + members->n; m++)
-        for (unsigned i = 0; counts(m) && i < m->n_peer_urls; i++)
-            if (initial_cluster_same_address(m->peer_urls[i], url))
-                return m;
+        if (counts(m) && initial_cluster_has_address(m->peer_urls, m->n_peer_urls, url))
+            return m;
     return NULL;
 }
 

@@ -73,10 +73,7 @@ static const struct command_member *find_self(const struct source *own, const st
                                               struct err *e)
 {
     const struct remote_members *all = &from->record.members;
-    const struct command_member *self = NULL;
-    for (unsigned i = 0; i < all->n; i++)
-        if (all->m[i].id == own->member_id)
-            self = &all->m[i];
+    const struct command_member *self = remote_members_find(all, own->member_id);
     if (all->n == 0)
         err_set(e, ERR_FOREIGN,
                 "%s has no members that copse can use: each needs a peer URL with http or https. "

@@ -140,6 +140,14 @@ bool initial_cluster_same_address(struct span a, struct span b)
     return strcmp(at_x.host, at_y.host) == 0;
 }
 
+bool initial_cluster_has_address(const struct span *urls, unsigned n, struct span url)
+{
+    for (unsigned i = 0; i < n; i++)
+        if (initial_cluster_same_address(urls[i], url))
+            return true;
+    return false;
+}
+
 static bool is_same_url(struct span a, struct span b)
 {
     struct span scheme = peer_url_split(a).scheme;

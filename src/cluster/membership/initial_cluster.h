@@ -40,6 +40,8 @@ int initial_cluster_self(const struct initial_cluster *f, const char *text, stru
 /* Whether two URLs have the same host and port, whatever their schemes. A host may be spelled in
  * several ways, and --address turns it into small letters and the shortest form of an address. */
 bool initial_cluster_same_address(struct span a, struct span b);
+/* Whether one of the N URLS has the same host and port as URL. */
+bool initial_cluster_has_address(const struct span *urls, unsigned n, struct span url);
 /* The same URLs, in any order, and with any spelling of their hosts. */
 bool initial_cluster_same_urls(const struct span *a, unsigned na, const struct span *b,
                                unsigned nb);

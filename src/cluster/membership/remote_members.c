@@ -51,15 +51,27 @@ void remote_members_fini(struct remote_members *r)
     *r = (struct remote_members){.n = 0};
 }
 
-/* ---- judging ---- */
+/* ---- searching ---- */
 
-static const struct command_member *find_id(const struct remote_members *r, uint64_t id)
+const struct command_member *remote_members_find(const struct remote_members *r, uint64_t id)
 {
     for (unsigned i = 0; i < r->n; i++)
         if (r->m[i].id == id)
             return &r->m[i];
     return NULL;
 }
+
+bool remote_members_have_address(const struct remote_members *r, const struct span *urls,
+                                 unsigned n)
+{
+    for (const struct command_member *m = r->m; m < r->m + r->n; m++)
+        for (unsigned i = 0; i < n; i++)
+            if (initial_cluster_has_address(m->peer_urls, m->n_peer_urls, urls[i]))
+                return true;
+    return false;
+}
+
+/* ---- judging ---- */
 
 static int bootstrapped(int code, uint64_t id, struct span name, struct err *e)
 {
@@ -85,7 +97,7 @@ int remote_members_may_found(const struct remote_members *r, struct span from,
             "member add %.*s URL there, and start with --initial-cluster-state=existing",
             (int)from.len, from.ptr, r->cluster_id, f->cluster_id, (int)self->name.len,
             self->name.ptr);
-    const struct command_member *m = find_id(r, self->id);
+    const struct command_member *m = remote_members_find(r, self->id);
     if (m == NULL)
         return err_set(e, ERR_USAGE,
                        "member %" PRIx64 " was removed from cluster %" PRIx64

@@ -21,6 +21,12 @@ int remote_members_parse(struct remote_members *r, struct span body, uint64_t cl
                          struct err *e) CP_MUST_CHECK;
 void remote_members_fini(struct remote_members *r);
 
+/* Returns NULL if there is no such member. */
+const struct command_member *remote_members_find(const struct remote_members *r, uint64_t id);
+/* Whether a member has a peer URL with the same host and port as one of the N URLS. */
+bool remote_members_have_address(const struct remote_members *r, const struct span *urls,
+                                 unsigned n);
+
 /* Whether SELF may found the cluster, if the member at FROM responds with R. ERR_USAGE: a member
  * with this id has been at work, so SELF has lost its data, or R has removed SELF. ERR_FOREIGN: R
  * is another cluster. */

@@ -102,10 +102,7 @@ static bool is_new(const struct options *o)
 /* Whatever the scheme, which changes when TLS is enabled. */
 static bool is_own_url(const struct options *o, struct span url)
 {
-    for (unsigned i = 0; i < o->advertise_peer.n; i++)
-        if (initial_cluster_same_address(o->advertise_peer.text[i], url))
-            return true;
-    return false;
+    return initial_cluster_has_address(o->advertise_peer.text, o->advertise_peer.n, url);
 }
 
 /* Only a founder must be in the list. But if a member that joins has no peer URL in its settings,
@@ -349,24 +346,6 @@ static int found_or_join(struct bootstrap *b, const struct options *o,
     return 0;
 }
 
-static bool lists(const struct remote_members *r, uint64_t id)
-{
-    for (unsigned i = 0; i < r->n; i++)
-        if (r->m[i].id == id)
-            return true;
-    return false;
-}
-
-static bool has_address(const struct remote_members *r, const struct span *urls, unsigned n)
-{
-    for (const struct command_member *m = r->m; m < r->m + r->n; m++)
-        for (unsigned i = 0; i < m->n_peer_urls; i++)
-            for (unsigned k = 0; k < n; k++)
-                if (initial_cluster_same_address(m->peer_urls[i], urls[k]))
-                    return true;
-    return false;
-}
-
 static bool is_foreign(const struct bootstrap *b, const struct join_answer *a)
 {
     return a->remote.n > 0 && a->remote.cluster_id != b->cluster_id;
@@ -377,7 +356,7 @@ static bool names_a_member(const struct bootstrap *b, const struct remote_member
 {
     for (unsigned i = 0; i < b->n_others; i++)
         if (!is_foreign(b, &b->answers[i]) &&
-            has_address(own, b->others[i].peer_urls, b->others[i].n_peer_urls))
+            remote_members_have_address(own, b->others[i].peer_urls, b->others[i].n_peer_urls))
             return true;
     return false;
 }
@@ -388,9 +367,10 @@ static bool claims_a_member(const struct bootstrap *b, const struct remote_membe
                             const struct remote_members *own)
 {
     for (const struct command_member *m = own->m; m < own->m + own->n; m++)
-        if (has_address(foreign, m->peer_urls, m->n_peer_urls))
+        if (remote_members_have_address(foreign, m->peer_urls, m->n_peer_urls))
             return true;
-    return b->remote.n == 0 && has_address(foreign, b->self.peer_urls, b->self.n_peer_urls);
+    return b->remote.n == 0 &&
+           remote_members_have_address(foreign, b->self.peer_urls, b->self.n_peer_urls);
 }
 
 /* The list is only out of date if it still names a member of this cluster, and the two clusters
@@ -436,7 +416,7 @@ static void ask_neighbours(struct bootstrap *b)
     for (struct join_answer *a = answers; a < end; a++) {
         if (is_foreign(b, a)) {
             b->answers = answers;
-        } else if (b->remote.n == 0 && lists(&a->remote, b->member_id)) {
+        } else if (b->remote.n == 0 && remote_members_find(&a->remote, b->member_id) != NULL) {
             b->remote = a->remote;
             a->remote = (struct remote_members){.n = 0};
             join_those_of_roster(b);

@@ -14,10 +14,9 @@ static bool has_https(const struct command_member *m)
 
 static bool lists_with_https(const struct remote_members *r, const struct bootstrap *b)
 {
-    for (unsigned i = 0; i < r->n; i++)
-        if (r->m[i].id == b->member_id)
-            return r->cluster_id == b->cluster_id && has_https(&r->m[i]);
-    return false;
+    const struct command_member *self = remote_members_find(r, b->member_id);
+
+    return self != NULL && r->cluster_id == b->cluster_id && has_https(self);
 }
 
 static bool others_say_https(const struct roll *roll, const struct bootstrap *b)
