@@ -253,16 +253,33 @@ bool waldir_is_linked(const char *data_dir)
     return is_linked;
 }
 
+/* Whether a server holds the lock file in DIR. If not, *FD keeps servers out until it is closed. */
+static bool is_locked(const char *dir, int *fd)
+{
+    char *lock = datadir_join(dir, "lock");
+    *fd = open(lock, O_RDONLY | O_CLOEXEC);
+    mem_free(lock);
+    return *fd >= 0 && flock(*fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+}
+
+static bool has_unused_log(const char *wal)
+{
+    int fd;
+    bool is_unused = !is_locked(wal, &fd);
+    if (fd >= 0)
+        close(fd);
+    return is_unused && !lacks_segments(wal);
+}
+
 /* Failures are ignored: the start reports why it was refused, and the next one names the link. */
 void waldir_undo_link(const char *data_dir)
 {
-    char *member = datadir_join(data_dir, "member"), *wal = datadir_join(member, "wal"),
-         *lock = datadir_join(member, "lock");
-    int fd = open(lock, O_RDONLY | O_CLOEXEC);
+    char *member = datadir_join(data_dir, "member"), *wal = datadir_join(member, "wal");
+    int fd;
     /* A server that was started in the same moment may be using the link. */
-    bool is_in_use = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0 && errno == EWOULDBLOCK;
+    bool is_in_use = is_locked(member, &fd);
     /* A restore would refuse an empty member directory, and the tools expect wal in any other. */
-    if (!is_in_use && is_link(wal) && unlink(wal) == 0) {
+    if (!is_in_use && is_link(wal) && !has_unused_log(wal) && unlink(wal) == 0) {
         (void)diskio_system.sync_dir(NULL, member);
         if (rmdir(member) == 0)
             (void)diskio_system.sync_dir(NULL, data_dir);
@@ -271,7 +288,6 @@ void waldir_undo_link(const char *data_dir)
     }
     if (fd >= 0)
         close(fd);
-    mem_free(lock);
     mem_free(wal);
     mem_free(member);
 }

@@ -14,7 +14,8 @@
 int waldir_settle(const char *data_dir, const char *wal_dir, struct err *e) CP_MUST_CHECK;
 bool waldir_is_linked(const char *data_dir);
 /* For a start that has made the link and was then refused. Its --wal-dir may be mistyped, and the
- * link would get the corrected start refused too. Call it after datadir_close. */
+ * link would get the corrected start refused too. But a link to a log that no other server uses
+ * stays, or a start without the flag could found an empty store. Call it after datadir_close. */
 void waldir_undo_link(const char *data_dir);
 /* Returns ERR_CORRUPT if DATA_DIR has snapshots, but there is no segment in it or in WAL_DIR, which
  * may be empty. Changes nothing. */

@@ -263,6 +263,16 @@ def test_a_refused_start_leaves_no_link_and_keeps_the_founding_id():
         assert m.start().get("/k") == "new"
 
 
+def test_a_refused_start_keeps_the_link_to_its_own_log():
+    with Member() as m, Member("--wal-dir", m.dir + "/other") as other, taken_port() as port:
+        write_and_stop(m)
+        log = move_segments(m)
+        assert str(other.process.pid) in refused_twice(m, "--wal-dir", m.dir + "/other")
+        assert "in use" in refused_twice(m, "--wal-dir", log, *port)
+        assert copse("verify", m.data)[0] == 0
+        assert m.start().get("/k") == "new"
+
+
 def test_two_logs_are_both_named_and_can_be_compared():
     with Member() as m:
         m.put("/k", "first")

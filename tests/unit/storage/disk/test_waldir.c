@@ -152,6 +152,20 @@ TEST(a_link_is_undone_unless_a_server_uses_it)
     ck_assert(!waldir_is_linked("d"));
 }
 
+TEST(a_link_to_a_log_stays_unless_another_server_uses_that_log)
+{
+    struct datadir other;
+    ck_assert_int_eq(waldir_settle("other", "x", NULL), 0);
+    make("mkdir -p d/member/snap && touch x/" SEGMENT);
+    settled("x");
+    waldir_undo_link("d");
+    ck_assert(leads_to("x"));
+    ck_assert_int_eq(datadir_open(&other, "other", NULL), 0);
+    waldir_undo_link("d");
+    ck_assert(!waldir_is_linked("d"));
+    datadir_close(&other);
+}
+
 /* The link would lead to the directory that it is in, and its lock be that of the member. */
 TEST(not_into_itself)
 {
