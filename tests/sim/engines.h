@@ -386,7 +386,6 @@ void time_late(void);
 void time_night(void);
 /* Returns the offset of the wall clock after E, if it was BEFORE_NS until then. */
 int64_t time_offset_after(const struct log_entry *e, int64_t before_ns);
-void time_stored(uint64_t index, const struct log_entry *e);
 void time_booted(const struct sim_member *m, const struct consensus_boot *boot);
 /* M takes P. */
 void time_heard(struct sim_member *m, const struct peer_message *p);

@@ -12,7 +12,7 @@
 /* After a reboot, even a clock that is not synchronized is believed for so much downtime. */
 #define BELIEVED_NS (30 * 60 * NS_PER_S)
 
-enum { TERMS = 4, STEPS_MAX = 1024 };
+enum { TERMS = 4 };
 
 /* When an entry was stamped; several terms may have had one for the same index. */
 static struct {
@@ -21,12 +21,6 @@ static struct {
 static struct {
     uint64_t set_at, ttl; /* 0: it has none */
 } key[KEYS];
-/* All entries that have corrected the clock in some log, committed or not. */
-static struct step {
-    uint64_t index, term;
-    int64_t offset_ns;
-} steps[STEPS_MAX];
-static unsigned n_steps;
 
 void time_night(void)
 {
@@ -92,25 +86,9 @@ int64_t time_offset_after(const struct log_entry *e, int64_t before_ns)
     return is_step ? c.wall_offset_ns : before_ns;
 }
 
-void time_stored(uint64_t index, const struct log_entry *e)
-{
-    int64_t offset_ns = time_offset_after(e, INT64_MIN);
-    if (offset_ns == INT64_MIN)
-        return;
-    if (n_steps == STEPS_MAX)
-        sim_fail("more steps of the clock than the table holds");
-    steps[n_steps++] = (struct step){index, e->term, offset_ns};
-}
-
-/* A member starts with the correction of its snapshot and log, by our own record. It may also use
- * one that a later leader has replaced, because that entry is still in its files. */
+/* A member starts with the correction of its snapshot and log, by our own record. */
 static void check_start_offset(const struct sim_member *m, const struct consensus_boot *boot)
 {
-    for (const struct step *s = steps; s < steps + n_steps; s++) {
-        bool is_replaced = s->index > m->stored_last || m->stored_term[s->index] != s->term;
-        if (s->index > m->applied && is_replaced && s->offset_ns == m->start_wall_offset_ns)
-            return;
-    }
     int64_t offset_ns = sim->truth[m->applied].wall_offset_ns;
     for (size_t i = 0; i < boot->n_entries; i++)
         offset_ns = time_offset_after(&boot->entries[i], offset_ns);

@@ -95,7 +95,6 @@ void truth_stored(struct sim_member *m, uint64_t index, const struct log_entry *
         sim_fail("more entries than the table holds");
     seen.slot[h] = s;
     seen.n++;
-    time_stored(index, e);
 }
 
 /* A member alone serves reads before its disk has room for the first entry of its term. That one

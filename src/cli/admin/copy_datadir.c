@@ -138,6 +138,7 @@ static void apply_log(struct copying *c)
 {
     log_entries_cut(&c->log,
                     (size_t)(log_after_snapshot_last(&c->log.end) - c->log.end.base_index));
+    log_entries_read_time(&c->log);
     cluster_time_start(c->state->time, &no_clock,
                        &(struct time_found){.stamp_ns = c->log.last_stamp_ns});
     for (size_t i = 0; i < c->log.n; i++) {

@@ -25,9 +25,9 @@ static void keep_entry(struct log_entries *r, const struct wal_record *rec)
 }
 
 /* Refuses what this program does not know, before anything is applied. */
-static int look(struct log_entries *r, const struct wal_record *rec, struct err *err)
+static int look(const struct wal_record *rec, struct err *err)
 {
-    struct command c = {.stamp_ns = 0};
+    struct command c;
     int rv = 0;
     if (rec->entry.kind == ENTRY_COMMAND)
         rv = command_decode(rec->entry.payload, &c, err);
@@ -38,10 +38,6 @@ static int look(struct log_entries *r, const struct wal_record *rec, struct err 
                                        : "; " DISK_DAMAGE_ADVICE);
         return err_wrap(err, "entry %llu", (unsigned long long)rec->entry.index);
     }
-    if (c.stamp_ns > r->last_stamp_ns)
-        r->last_stamp_ns = c.stamp_ns;
-    if (c.kind == COMMAND_CLOCK)
-        r->wall_offset_ns = c.wall_offset_ns;
     return 0;
 }
 
@@ -58,7 +54,25 @@ int log_entries_add(struct log_entries *r, const struct wal_record *rec, struct 
     else if (rec->type == WAL_ENTRY || rec->type == WAL_MARK)
         log_entries_cut(r, 0);
     CP_ASSERT(r->n == r->end.entries);
-    return kept ? look(r, rec, err) : 0;
+    return kept ? look(rec, err) : 0;
+}
+
+void log_entries_read_time(struct log_entries *r)
+{
+    for (size_t i = 0; i < r->n; i++) {
+        const struct log_entry *entry = &r->entries[i];
+        if (entry->type != ENTRY_COMMAND)
+            continue;
+        int64_t stamp_ns = command_stamp_of(entry->payload);
+        if (stamp_ns > r->last_stamp_ns)
+            r->last_stamp_ns = stamp_ns;
+        if (command_kind(entry->payload) == COMMAND_CLOCK) {
+            struct command c;
+            int rv = command_decode(blob_span(entry->payload), &c, NULL);
+            CP_ASSERT(rv == 0); /* log_entries_add has read it */
+            r->wall_offset_ns = c.wall_offset_ns;
+        }
+    }
 }
 
 void log_entries_fini(struct log_entries *r)

@@ -12,8 +12,7 @@ struct log_entries {
     struct log_after_snapshot end;
     struct log_entry *entries; /* those behind the snapshot */
     size_t n;
-    int64_t last_stamp_ns;
-    int64_t wall_offset_ns; /* as the newest command about it says */
+    int64_t last_stamp_ns, wall_offset_ns; /* of the snapshot, until log_entries_read_time */
 };
 
 /* Refuses what this program does not know, before anything is applied. */
@@ -23,5 +22,8 @@ int log_entries_add(struct log_entries *r, const struct wal_record *rec,
 void log_entries_push(struct log_entries *r, struct log_entry entry);
 /* Drops all but the first KEEP entries. */
 void log_entries_cut(struct log_entries *r, size_t keep);
+/* Takes the newest stamp and the last correction of the clock from the entries. Call it after the
+ * last cut, because a replaced entry may come from a leader whose clock was wrong. */
+void log_entries_read_time(struct log_entries *r);
 /* Frees the entries. */
 void log_entries_fini(struct log_entries *r);

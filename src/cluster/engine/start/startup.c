@@ -128,6 +128,7 @@ static int take_up_log(const struct startup *s, struct log_entries *r, struct er
         rv = check_members(s, r, err);
     if (rv != 0)
         return rv;
+    log_entries_read_time(r);
     disk_log_count(s->log, r);
     if (r->n == 0 && r->end.base_index == 0 && !s->conf->joins)
         return found_cluster(s, r, err);

@@ -276,3 +276,52 @@ TEST(reboot_after_a_step, .times = CP_COUNT(reboots))
     ck_assert_int_eq(engine_wall_offset_ns(fx.engine),
                      reboots[_i].first_step_ns + reboots[_i].second_step_ns);
 }
+
+/* Starts from the files as they are now, without what a clean stop writes. */
+static void cut_power(int64_t down_ns)
+{
+    char command[256];
+    snprintf(command, sizeof(command), "cd '%s' && cp -a member cut", fx.path);
+    ck_assert_int_eq(system(command), 0);
+    fx_stop();
+    snprintf(command, sizeof(command), "cd '%s' && rm -r member && mv cut member", fx.path);
+    ck_assert_int_eq(system(command), 0);
+    fx_fake.mono = 5 * S;
+    fx_fake.wall += down_ns;
+    fx_fake.boot_id++;
+    fx_start_on(&fx_fake_clock);
+    turns();
+}
+
+/* Writes COMMAND to the log, and then replaces it as the next leader would. */
+static void log_and_replace(const struct command *command)
+{
+    struct engine *e = fx.engine;
+    uint64_t index = consensus_last_index(e->env.consensus) + 1;
+    uint64_t term = consensus_term(e->env.consensus);
+    struct command write = {.kind = COMMAND_LEVEL, .stamp_ns = engine_now_ns(e), .level = 2};
+    struct log_entry replaced = {term, ENTRY_COMMAND, command_encode(command)};
+    struct log_entry kept = {term + 1, ENTRY_COMMAND, command_encode(&write)};
+    disk_log_entries(&e->log, index, &replaced, 1);
+    disk_log_state(&e->log, term + 1, 0);
+    disk_log_entries(&e->log, index, &kept, 1);
+    wal_sync(e->env.wal);
+    blob_unref(replaced.payload);
+    blob_unref(kept.payload);
+}
+
+static const struct {
+    int64_t stamp_ns, offset_ns;
+} clock_errors[] = {{0, -1200 * S}, {0, 1200 * S}, {1200 * S, 0}};
+
+TEST(a_replaced_entry_does_not_move_the_time, .times = CP_COUNT(clock_errors))
+{
+    put("/k", 900);
+    set_clock(HOUR);
+    int64_t before_ns = engine_now_ns(fx.engine);
+    log_and_replace(&(struct command){.kind = COMMAND_CLOCK,
+                                      .stamp_ns = before_ns + clock_errors[_i].stamp_ns,
+                                      .wall_offset_ns = HOUR + clock_errors[_i].offset_ns});
+    cut_power(10 * S);
+    ck_assert_int_eq(engine_now_ns(fx.engine) - before_ns, 10 * S);
+}
