@@ -325,3 +325,75 @@ TEST(a_replaced_entry_does_not_move_the_time, .times = CP_COUNT(clock_errors))
     cut_power(10 * S);
     ck_assert_int_eq(engine_now_ns(fx.engine) - before_ns, 10 * S);
 }
+
+/* Nobody writes, so the engine gets only the turns that it asks for. */
+static void stay_idle(int64_t ns)
+{
+    uint64_t end_ns = fx_fake.mono + (uint64_t)ns, due_ns;
+    turns();
+    while ((due_ns = engine_deadline_ns(fx.engine)) < end_ns)
+        pass(due_ns > fx_fake.mono ? (int64_t)(due_ns - fx_fake.mono) : NS_PER_MS);
+    fx_fake.wall += (int64_t)(end_ns - fx_fake.mono);
+    fx_fake.mono = end_ns;
+}
+
+/* The idle time is longer than any downtime that a clock without NTP is believed for. */
+static const struct {
+    const char *name;
+    bool gets_synced; /* after the last write */
+    int64_t step_ns;  /* likewise */
+    int64_t down_ns;
+    bool downtime_counts;
+} power_cuts[] = {
+    {"short", false, 0, 300 * S, true},
+    {"long, without NTP", false, 0, 8 * HOUR, false},
+    {"long, with NTP", true, 0, 8 * HOUR, true},
+    {"after a step ahead", false, 600 * S, 300 * S, true},
+    {"after a step back", false, -600 * S, 300 * S, true},
+};
+
+TEST(idle_time_counts_after_a_power_cut, .times = CP_COUNT(power_cuts))
+{
+    put("/k", 100000);
+    int64_t written_ns = engine_now_ns(fx.engine);
+    stay_idle(100 * S);
+    fx_fake.synced = power_cuts[_i].gets_synced;
+    fx_fake.wall += power_cuts[_i].step_ns;
+    stay_idle(HOUR - 100 * S);
+    cut_power(power_cuts[_i].down_ns);
+
+    bool counts = power_cuts[_i].downtime_counts;
+    int64_t expected_ns = written_ns + HOUR + (counts ? power_cuts[_i].down_ns : 0);
+    int64_t lost_ns = expected_ns - engine_now_ns(fx.engine);
+    int64_t allowed_ns = counts ? 0 : 62 * S; /* the time is noted once a minute */
+    ck_assert_msg(lost_ns >= 0 && lost_ns <= allowed_ns, "%s: %lld ms are lost",
+                  power_cuts[_i].name, (long long)(lost_ns / NS_PER_MS));
+}
+
+/* While no key can expire, the time is not noted. A power cut can also lose the newest note. */
+TEST(an_old_note_does_not_hide_the_downtime)
+{
+    stay_idle(HOUR);
+    time_file_close(&fx.engine->time_notes.file);
+    put("/k", 1000);
+    int64_t written_ns = engine_now_ns(fx.engine);
+    cut_power(300 * S);
+    ck_assert_int_eq(engine_now_ns(fx.engine) - written_ns, 300 * S);
+}
+
+TEST(a_power_cut_does_not_renew_an_idle_lease)
+{
+    while (!feature_level_reached(&fx.engine->feature_level, 2))
+        pass(S / 10);
+    fx_propose_command(
+        &(struct command){.kind = COMMAND_LEASE,
+                          .lease = {.verb = LEASE_CREATE, .key = SPAN("/lock"), .ttl_s = 3600}});
+    stay_idle(3000 * S);
+    fx_free_done();
+    cut_power(300 * S);
+    stay_idle(599 * S);
+    ck_assert_uint_ne(store_next_lease_end(fx.engine->state.store), UINT64_MAX);
+    /* A lease lasts an eighth longer than its TTL, and its time is logged at each twelfth. */
+    stay_idle((3600 / 8 + 3600 / 12 + 2) * S);
+    ck_assert_uint_eq(store_next_lease_end(fx.engine->state.store), UINT64_MAX);
+}
