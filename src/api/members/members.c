@@ -9,10 +9,17 @@
 #include <inttypes.h>
 
 /* Clients choose a member by this response. Our own is also told if all is well, so that it can
- * tell a sound member from a server that says nothing. */
+ * tell a sound member from a server that says nothing. The start identifies this process, which an
+ * id in the data could not, because data is copied. All clients get it, as a proxy can hide who
+ * asks, and no cache may repeat it after a restart. */
 static void list(const struct roll *t, const struct api_call *call, struct api_reply *reply)
 {
     struct buf *b = &reply->body;
+    struct engine_status status;
+    engine_status(call->api->engine, &status);
+    blob_unref(status.name);
+    buf_printf(&reply->headers, "X-Copse-Started: %" PRId64 "\r\nCache-Control: no-cache\r\n",
+               status.start_ns);
     if (!api_tell_if_sick(call, reply) && call->rq->is_own_client)
         buf_lit(&reply->headers, "X-Copse-Quorum: true\r\n");
     reply->status = 200;

@@ -321,6 +321,7 @@ static int take_response(struct client *c, const struct http_reply *reply, struc
 {
     c->last_status = reply->status;
     c->condition = reply->condition;
+    c->started_ns = reply->started_ns;
     c->seeks_live = false;
     if (reply->at.len > 0) /* the index has come meanwhile */
         c->future.wanted = 0;
@@ -409,7 +410,7 @@ void client_find_live(struct client *c)
     /* After a failure the write is still sent: a gateway may refuse only this read. */
     if (c->seeks_live && c->endpoints.count > 1 &&
         ask_in_turn(c, &list, &reply, &pause_ms, &f) == 0 && c->condition == HTTP_SICK)
-        c->pinned = client_choose(c, &c->endpoints, c->pinned);
+        c->pinned = client_choose(c, &c->endpoints, c->pinned, CLIENT_PROOF_NONE);
     c->seeks_live = false;
     http_reply_fini(&reply);
     fail_fini(&f);

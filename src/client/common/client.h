@@ -31,6 +31,7 @@ struct client {
     bool has_told_of_pause;
     int last_status; /* HTTP status of the last request; 0 if it got no usable response */
     enum http_condition condition; /* as the last response says */
+    uint64_t started_ns;           /* of the process that has sent that response */
     bool wants_https;              /* all given endpoints are https */
     bool spreads;    /* it watches or holds a lease, so client_sync chooses a member by chance */
     bool seeks_live; /* client_find_live has yet to choose an endpoint */
@@ -143,17 +144,28 @@ void client_begin(const struct client *c, const struct endpoint *to, const struc
 /* With --debug: prints the endpoints. */
 void client_show_endpoints(const struct client *c);
 
+/* What shows that advertised URLs lead to the cluster of the last response. The cluster id does
+ * not, because servers with default settings and copies of a server share theirs. */
+enum client_proof {
+    CLIENT_PROOF_NONE,               /* nothing needs to be shown */
+    CLIENT_PROOF_PROCESS,            /* the same process answers at one of them */
+    CLIENT_PROOF_PROCESS_OR_SILENCE, /* or one is silent, and so may belong to that process */
+};
+
 /* Asks all endpoints of LIST, which is not empty, for a second at most. Returns the position of the
  * best one, or `list->count` if none answers. That is the first in LIST that is not sick. A client
  * that does not spread takes the fastest of those that say they are sound. KNOWN is the position of
- * the endpoint that has sent the last response and is not asked again, or `list->count`. */
-size_t client_choose(const struct client *c, const struct endpoints *list, size_t known);
+ * the endpoint that has sent the last response and is not asked again, or `list->count`. If PROOF
+ * is not found, the result is as if none had answered. */
+size_t client_choose(const struct client *c, const struct endpoints *list, size_t known,
+                     enum client_proof proof);
 
 /* Asks for the members, takes their client URLs for endpoints, and pins one that works:
  * 1. The endpoint that has answered, if a member advertises it, and is ready or the only one.
  * 2. Otherwise an advertised URL that answers a read without a password within a second, if
  *    possible a ready one. So a proxy is bypassed if the members can be reached.
- * 3. If none answers, as through a tunnel, the endpoints stay as they are.
+ * 3. If none answers, as through a tunnel, or they lead to other servers than the one that has
+ *    listed them, the endpoints stay as they are.
  * A client that `spreads` chooses by chance among those that answer. With --no-sync,
  * client_find_live chooses instead, but the renewal of a lease never waits for that. */
 int client_sync(struct client *c, struct fail *f) CP_MUST_CHECK;

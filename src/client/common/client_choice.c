@@ -43,7 +43,8 @@ static size_t find_best(const struct client *c, const enum rank *ranks, size_t c
     return best;
 }
 
-size_t client_choose(const struct client *c, const struct endpoints *list, size_t known)
+size_t client_choose(const struct client *c, const struct endpoints *list, size_t known,
+                     enum client_proof proof)
 {
     const struct client_request read = {.method = "GET", .path = SPAN("/v2/members")};
     struct http_many *many =
@@ -54,7 +55,7 @@ size_t client_choose(const struct client *c, const struct endpoints *list, size_
     uint64_t now_ns = clock_mono_ns(&clock_system);
     /* Half of the time that is left is kept for the command. */
     uint64_t end_ns = now_ns + num_min(CHOICE_NS, num_excess(client_deadline_ns(c), now_ns) / 2);
-    size_t best;
+    bool is_proven = proof == CLIENT_PROOF_NONE;
 
     guest.user = NULL; /* seen from here, an advertised address may be a stranger's */
     for (size_t i = 0; i < list->count; i++) {
@@ -70,11 +71,20 @@ size_t client_choose(const struct client *c, const struct endpoints *list, size_
             client_begin(&guest, to, &read, many, x);
         }
     }
-    while (ranks[best = find_best(c, ranks, list->count)] == RANK_PENDING) {
-        x = http_many_wait(many);
-        *(enum rank *)x->user = rank_of(c, x);
+
+    size_t best = find_best(c, ranks, list->count);
+
+    while ((ranks[best] == RANK_PENDING || !is_proven) && (x = http_many_wait(many)) != NULL) {
+        enum rank *rank = x->user;
+
+        *rank = rank_of(c, x);
+        if (*rank == RANK_SILENT)
+            is_proven |= proof == CLIENT_PROOF_PROCESS_OR_SILENCE;
+        else
+            is_proven |= x->reply.started_ns == c->started_ns;
+        best = find_best(c, ranks, list->count);
     }
-    if (ranks[best] == RANK_SILENT)
+    if (ranks[best] == RANK_SILENT || !is_proven)
         best = list->count;
     http_many_free(many);
     mem_free(ranks);

@@ -11,6 +11,7 @@
 
 #include <stdatomic.h>
 #include <stdio.h>
+#include <string.h>
 
 /* The period varies, so that clients that have started together do not ask together. */
 #define FOLLOW_MIN_MS 25000
@@ -24,35 +25,61 @@
 #define SEARCH_EACH_S 10
 #define DNS_HANG_S    60
 
-static int add_client_urls(json_t *members, bool only_https, struct endpoints *found,
-                           struct fail *f)
+/* What the members advertise. */
+struct advertised {
+    struct endpoints urls;
+    size_t n_members;
+    bool has_balancer; /* several members advertise the same URL */
+};
+
+/* A default server advertises localhost, which a client at the default address takes for that
+ * address. The name also means [::1], where `ssh -L` listens if a local server has the port. */
+static struct span url_to_use(const struct client *c, const char *url)
 {
+    char root[] = ENDPOINTS_DEFAULT_URL, path[] = "";
+    const struct endpoint own = {.root = root, .path = path};
+    bool is_own = strcmp(url, "http://localhost:2379") == 0 &&
+                  endpoints_find(&c->endpoints, &own) < c->endpoints.count;
+
+    return span_of(is_own ? ENDPOINTS_DEFAULT_URL : url);
+}
+
+static int add_client_urls(const struct client *c, json_t *members, bool only_https,
+                           struct advertised *found, struct fail *f)
+{
+    struct endpoints *urls = &found->urls;
     json_t *m, *url;
     size_t i, k;
-    int rc = 0;
 
     json_array_foreach(members, i, m)
     {
+        size_t of_others = urls->count;
+
         json_array_foreach(json_object_get(m, "clientURLs"), k, url)
         {
-            if (rc == 0 && (!only_https || endpoints_is_https(json_text(url))))
-                rc = endpoints_add(found, span_of(json_text(url)), &f->text);
+            if (only_https && !endpoints_is_https(json_text(url)))
+                continue;
+
+            int rc = endpoints_add(urls, url_to_use(c, json_text(url)), &f->text);
+
+            if (rc != 0)
+                return rc;
+            found->has_balancer |= endpoints_find(urls, &urls->items[urls->count - 1]) < of_others;
         }
     }
-    return rc;
+    return 0;
 }
 
-static int list_client_urls(struct client *c, struct endpoints *found, size_t *n_members,
-                            struct fail *f)
+static int list_client_urls(struct client *c, struct advertised *found, struct fail *f)
 {
     json_t *members = NULL;
     int rc = members_list(c, &members, f);
 
     if (rc == 0 && c->wants_https)
-        rc = add_client_urls(members, true, found, f);
-    if (rc == 0 && found->count == 0)
-        rc = add_client_urls(members, false, found, f);
-    *n_members = json_array_size(members);
+        rc = add_client_urls(c, members, true, found, f);
+    if (rc == 0 && found->urls.count == 0)
+        rc = add_client_urls(c, members, false, found, f);
+    found->n_members = json_array_size(members);
     json_decref(members);
     return rc;
 }
@@ -76,11 +103,20 @@ void client_postpone_slow_look(struct client *c, uint64_t began_ms)
         c->follow_ns = http_deadline_ns(FOLLOW_SELDOM_S * NS_PER_S);
 }
 
+/* No process can be recognized behind a gateway that strips headers, or found behind a balancer. */
+static enum client_proof proof_for_leaving(const struct client *c, const struct advertised *found)
+{
+    if (c->started_ns == HTTP_STARTED_HIDDEN || found->has_balancer)
+        return CLIENT_PROOF_NONE;
+    return found->n_members > 1 ? CLIENT_PROOF_PROCESS_OR_SILENCE : CLIENT_PROOF_PROCESS;
+}
+
 /* An address that no member advertises is left if possible, although it has answered: it may be a
  * proxy that is read-only, limits bodies, or hides the client's certificate. A member that does not
  * tell its condition may be cut off, so it gets only its share of the commands. */
-static void move_to_members(struct client *c, const struct endpoints *advertised, size_t n_members)
+static void move_to_members(struct client *c, const struct advertised *found)
 {
+    const struct endpoints *advertised = &found->urls;
     struct endpoints all = {0};
 
     endpoints_add_missing(&all, advertised);
@@ -88,11 +124,13 @@ static void move_to_members(struct client *c, const struct endpoints *advertised
 
     bool is_news = !endpoints_equal(&c->endpoints, &all);
     size_t at = endpoints_find(advertised, &c->endpoints.items[c->pinned]);
-    bool draws = c->spreads || (c->condition == HTTP_UNTOLD && n_members > 1);
+    bool draws = c->spreads || (c->condition == HTTP_UNTOLD && found->n_members > 1);
     uint64_t began_ms = clock_mono_ms();
 
-    if (at == advertised->count || c->condition == HTTP_SICK || (draws && is_news))
-        at = client_choose(c, advertised, at);
+    if (at == advertised->count)
+        at = client_choose(c, advertised, at, proof_for_leaving(c, found));
+    else if (c->condition == HTTP_SICK || (draws && is_news))
+        at = client_choose(c, advertised, at, CLIENT_PROOF_NONE);
     if (at < advertised->count) {
         if (is_news) {
             struct endpoints old = c->endpoints;
@@ -111,29 +149,28 @@ static void move_to_members(struct client *c, const struct endpoints *advertised
 
 int client_sync(struct client *c, struct fail *f)
 {
-    struct endpoints found = {0};
-    size_t n_members;
+    struct advertised found = {0};
     bool had_cluster = c->cluster.id != 0;
-    int rc = list_client_urls(c, &found, &n_members, f);
+    int rc = list_client_urls(c, &found, f);
     uint64_t period_ms = FOLLOW_MIN_MS + rand_u64() % (FOLLOW_MAX_MS - FOLLOW_MIN_MS);
 
     c->follow_ns = (clock_mono_ms() + period_ms) * NS_PER_MS;
     /* A member that has just started may know none yet. Its cluster id does not bind us. */
-    for (size_t i = 1; i < c->endpoints.count && rc == 0 && found.count == 0; i++) {
+    for (size_t i = 1; i < c->endpoints.count && rc == 0 && found.urls.count == 0; i++) {
         if (!had_cluster)
             c->cluster.id = 0;
         client_turn(c);
-        rc = list_client_urls(c, &found, &n_members, f);
+        rc = list_client_urls(c, &found, f);
     }
-    if (rc == 0 && found.count == 0) {
+    if (rc == 0 && found.urls.count == 0) {
         buf_lit(fail_prefixed(f), "no endpoints available");
         f->cause = FAIL_NO_ENDPOINTS;
         rc = ERR_NET;
     }
-    endpoints_shuffle(&found);
+    endpoints_shuffle(&found.urls);
     if (rc == 0)
-        move_to_members(c, &found, n_members);
-    endpoints_fini(&found);
+        move_to_members(c, &found);
+    endpoints_fini(&found.urls);
     return rc;
 }
 

@@ -9,6 +9,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#define ENDPOINTS_DEFAULT_URL "http://127.0.0.1:2379"
+
 struct endpoint {
     char *text; /* as messages show it: the entry, with a scheme and without a password */
     char *root; /* scheme and authority, "http://127.0.0.1:2379" */

@@ -43,6 +43,9 @@ struct http_call {
 /* What X-Copse-Quorum says. etcd tells nothing, nor does a sound member before 1.6.0. */
 enum http_condition { HTTP_UNTOLD, HTTP_SOUND, HTTP_SICK };
 
+/* In place of X-Copse-Started, if a gateway has stripped even the headers of etcd. */
+#define HTTP_STARTED_HIDDEN UINT64_MAX
+
 struct http_reply {
     int status;
     /* Of a call for LINES, if they are to come. It has a connection of its own, so other calls can
@@ -54,6 +57,7 @@ struct http_reply {
     struct buf etag;
     struct buf at, pulse, lacks; /* X-Copse-… */
     enum http_condition condition;
+    uint64_t started_ns; /* X-Copse-Started; 0 if the server sends none */
     struct buf location, retry_after;
     struct buf warning;  /* the header, as it came */
     bool is_turned_away; /* a sick member has broken it off after its error */

@@ -1,6 +1,7 @@
 /* http_transfer: sets up one exchange for libcurl, and takes in its response. */
 #include "base/authorities.h"
 #include "base/clock.h"
+#include "base/num.h"
 #include "base/proto/libcurl_options.h"
 #include "base/proto/response_head.h"
 #include "client/httpc/http_priv.h"
@@ -86,6 +87,8 @@ static void take_head(struct http_transfer *t)
     buf_span(&r->retry_after, response_head_find(&t->head, "Retry-After"));
     buf_span(&r->location, response_head_find(&t->head, "Location"));
     buf_span(&r->warning, response_head_find(&t->head, "Warning"));
+    if (!num_u64(response_head_find(&t->head, "X-Copse-Started"), &r->started_ns))
+        r->started_ns = r->cluster_id.len > 0 ? 0 : HTTP_STARTED_HIDDEN;
 }
 
 static size_t take_header(char *bytes, size_t size, size_t n, void *ctx)

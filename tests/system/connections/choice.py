@@ -15,6 +15,7 @@ from lib.harness import needs, run, wait_for
 from lib.member import PATIENT, environment
 from lib.mock import Mock
 from lib.ports import refusing_port
+from lib.relay import Relay
 
 EVENT = '{"action":"set","node":{"key":"/k","value":"v","modifiedIndex":1,"createdIndex":1}}'
 REFUSED = "http://127.0.0.1:%d" % refusing_port()
@@ -26,9 +27,10 @@ CHOICE_S = 0.9  # a little less than CHOICE_NS in src/client/common/client_choic
 class Server(Mock):
     """Advertises self.urls. STATUS replaces all responses, and self.location those to writes. With the directory CERTS it speaks TLS."""
 
-    def __init__(self, status=None, quorum=True, cluster="c1", certs=None):
+    def __init__(self, status=None, quorum=True, cluster="c1", certs=None, started=None):
         self.status, self.location = status, None
         self.head = [("X-Etcd-Cluster-Id", cluster)] + ([] if quorum else [("X-Copse-Quorum", "false")])
+        self.head += [("X-Copse-Started", started)] if started else []
         self.urls, self.seen, self.has_seen_password = [], [], False
         self.others = []  # the URLs of further members
         super().__init__(tls=certs and (certs + "/server.pem", certs + "/server-key.pem"))
@@ -124,6 +126,44 @@ def test_a_proxy_is_left_for_a_member_that_answers(top):
         proxy.urls = [REFUSED, stopped.url, foreign.url, member.url, "unix://socket:1"]
         gets(member, WRITE, lambda: ask(top, [proxy.url]))
         assert stopped.count() == foreign.count() == 0 and not foreign.has_seen_password
+
+
+def stays(top, given, *others):
+    for name in "copse", "etcdctl":
+        given.seen.clear()
+        ask(top, [given.url], name=name)
+        assert given.seen == [LISTING, WRITE] and not any(other.count() or other.has_seen_password for other in others)
+
+
+def test_an_address_is_left_only_for_the_same_process(top):
+    for ours, theirs in ("1", "2"), ("1", None), (None, "2"):
+        with Server(started=ours) as given, Server(started=theirs) as other, Server(started="3") as third:
+            given.urls = [other.url, other.url, REFUSED]  # of one member, so neither a balancer nor a dead member
+            stays(top, given, other)
+            given.urls, given.others = [other.url], [third.url]
+            stays(top, given, other, third)
+    with Server(started="1") as given, Server(started="1") as same:
+        given.urls = [same.url]
+        gets(same, WRITE, lambda: ask(top, [given.url]))
+
+
+def test_one_match_counts_for_all_members_even_if_it_comes_last(top):
+    with Server(started="1") as given, Server(started="1") as same, Server(started="2") as other, \
+         Relay(("127.0.0.1", same.port)) as far:
+        far.delay_s = 0.05
+        other.head.append(("X-Copse-Quorum", "true"))
+        given.urls, given.others = [far.url], [other.url]
+        gets(other, WRITE, lambda: ask(top, [given.url]))
+        for server in same, other:
+            gets(server, "GET /v2/keys", lambda: ask(top, [given.url], "watch /k"))
+
+
+def test_a_silent_or_shared_url_of_a_cluster_counts_as_a_match(top):
+    with Server(started="1") as given, Server(started="2") as other, silent() as frozen:
+        for own_url in REFUSED, frozen, other.url:
+            other.seen.clear()
+            given.urls, given.others = [own_url], [other.url]
+            gets(other, WRITE, lambda: ask(top, [given.url]))
 
 
 def test_the_given_address_is_used_if_no_advertised_one_answers(top):
