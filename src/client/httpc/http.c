@@ -36,6 +36,22 @@ CURLM *http_multi_new(void)
     return multi;
 }
 
+/* SIGPIPE stays as it is. libcurl ignores it during the call, but a blocked one would be kept, and
+ * would end the process afterwards. */
+CURLMcode http_multi_perform(CURLM *multi, int *running)
+{
+    sigset_t blocked, before;
+
+    sigfillset(&blocked);
+    sigdelset(&blocked, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &blocked, &before);
+
+    CURLMcode code = curl_multi_perform(multi, running);
+
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return code;
+}
+
 static struct http_transfer *transfer_new(struct http *h)
 {
     struct http_transfer *t = mem_alloc(sizeof(*t));
@@ -242,7 +258,7 @@ static int run(struct http_transfer *t, const struct http_call *call, struct fai
     int running = 1, rc = out_of_time(t, call, f);
 
     while (rc == 0) {
-        if (curl_multi_perform(t->multi, &running) != CURLM_OK)
+        if (http_multi_perform(t->multi, &running) != CURLM_OK)
             running = 0;
         if (t->headers_done && t->has_lines)
             return 0;
@@ -329,7 +345,7 @@ int http_read_line(struct http_reply *reply, uint64_t deadline_ns, struct span *
         return 0;
     forget_read(t);
     while (rc == 0) {
-        if (curl_multi_perform(t->multi, &running) != CURLM_OK)
+        if (http_multi_perform(t->multi, &running) != CURLM_OK)
             running = 0;
         if (t->heard)
             reply->heard_ns = clock_mono_ns(&clock_system);

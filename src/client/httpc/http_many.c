@@ -142,7 +142,7 @@ static struct http_exchange *wait_for_end(struct http_many *m)
     while ((ended = take_ended(m)) == NULL) {
         if (m->silence_ms >= 0 && (m->is_dead || clock_mono_ms() >= end_ms))
             return NULL;
-        if (curl_multi_perform(m->multi, &active) != CURLM_OK)
+        if (http_multi_perform(m->multi, &active) != CURLM_OK)
             return give_up(m);
         if (active == (int)m->running)
             (void)curl_multi_poll(m->multi, NULL, 0, m->silence_ms >= 0 ? m->silence_ms : WAIT_MS,
@@ -172,7 +172,7 @@ struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t
     int active = 0;
 
     CP_ASSERT(count <= POLLED_MAX);
-    if (curl_multi_perform(m->multi, &active) != CURLM_OK && m->running > 0)
+    if (http_multi_perform(m->multi, &active) != CURLM_OK && m->running > 0)
         return give_up(m);
 
     struct http_exchange *ended = take_ended(m);

@@ -49,6 +49,9 @@ struct http_transfer {
 /* A handle whose descriptors are closed in programs that we start. NULL if there are no descriptors
  * left: libcurl then refuses each use of it, and the exchange fails. */
 CURLM *http_multi_new(void);
+/* Calls curl_multi_perform with signals blocked, which libcurl's resolver threads inherit. Such a
+ * thread can outlive its request, and would take a signal that we wait for, such as SIGCHLD. */
+CURLMcode http_multi_perform(CURLM *multi, int *running);
 
 /* Gives CALL to libcurl; what CALL points to stays until http_end. OUT as in http_do. */
 void http_begin(struct http_transfer *t, const struct http_call *call, struct http_reply *out);
