@@ -412,11 +412,13 @@ int session_find_members(struct session *s, struct fail *f)
 
     int rc = sync_in_time(s, f);
 
+    /* An endpoint that only refuses, or uses up all the time, must not keep us from the others. If
+     * all have been asked, the order stays, so that the error reads the same at each retry. */
+    if (rc != 0 && c->knows_members && (c->last_status != 0 || f->cause == FAIL_OUT_OF_TIME))
+        client_turn(c);
     /* If only this step is out of time, other endpoints have not been asked. */
     if (f->cause == FAIL_OUT_OF_TIME && client_has_time(c))
         f->cause = FAIL_SILENT;
-    if (rc != 0 && c->knows_members) /* or a given endpoint that only refuses would keep us */
-        client_turn(c);
     if (rc == 0 && c->debug)
         print_endpoints(s, "got endpoints", " after sync");
     return rc;
