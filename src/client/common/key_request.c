@@ -1,5 +1,6 @@
 /* key_request: see key_request.h. */
 #include "client/common/key_request.h"
+#include "base/mem.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"
 #include "base/voice.h"
@@ -92,13 +93,27 @@ int key_request_send(struct session *s, const struct key_request *r, struct even
     return rc;
 }
 
+static const char *pinned_root(const struct client *c)
+{
+    return c->endpoints.count > 0 ? c->endpoints.items[c->pinned].root : "";
+}
+
+/* If the look chooses another member, its connection would stay open and unused during the wait. */
+static void follow_members(struct session *s)
+{
+    char *before = mem_strdup(pinned_root(&s->client));
+
+    if (session_follow_members(s) && strcmp(before, pinned_root(&s->client)) != 0)
+        http_disconnect(s->client.http);
+    mem_free(before);
+}
+
 int key_request_wait(struct session *s, const char *key, bool recursive, uint64_t index,
                      struct event_reply *out, bool *empty, struct fail *f)
 {
     struct key_request r = {.method = "GET", .key = key, .wait = true};
 
-    if (session_follow_members(s)) /* the wait may go to another member than the look */
-        http_disconnect(s->client.http);
+    follow_members(s);
     pair_bool(&r.query, "recursive", recursive);
     pair_bool(&r.query, "wait", true);
     pair_number(&r.query, "waitIndex", index);
