@@ -400,17 +400,20 @@ static int ask_to_end(struct lease *l, const struct successor *next, int64_t tim
 }
 
 /* Deletes the key if `next` is NULL. The lease also ends by itself, so a search for the cluster
- * gets only the time of the retries. */
+ * gets only the time of the retries. The client must not change clusters meanwhile, because there
+ * somebody else's lease can have the same key and number. */
 static int end_lease(struct lease *l, const struct successor *next, int64_t timeout_ns,
                      int64_t retry_s, struct fail *f)
 {
-    uint64_t wait_end_ns = l->client->wait_end_ns;
+    uint64_t wait_end_ns = l->client->wait_end_ns, gone_ms = l->client->cluster.gone_ms;
 
+    l->client->cluster.gone_ms = UINT64_MAX;
     l->client->wait_end_ns = clock_mono_ns(&clock_system) + (uint64_t)(retry_s * NS_PER_S);
 
     int rc = ask_to_end(l, next, timeout_ns, retry_s, f);
 
     l->client->wait_end_ns = wait_end_ns;
+    l->client->cluster.gone_ms = num_min(l->client->cluster.gone_ms, gone_ms);
     return rc;
 }
 
