@@ -6,17 +6,19 @@ import contextlib
 import os
 import pathlib
 import shutil
+import signal
 import ssl
 import subprocess
 import sys
 import tempfile
 
-from lib.background import Background
+from lib.background import Background, state_of
 from lib.cluster import Cluster
 from lib.harness import Skipped, needs, run, wait_for
-from lib.member import PATIENT, Member, copse, environment, free_url
+from lib.member import PATIENT, Etcd, Member, copse, environment, free_url
 from lib.mock import Mock
 from lib.own_network import NameServer, own_network
+from lib.ports import refusing_port
 from lib.relay import Relay
 
 SRV, TLS_SRV = "_etcd-client._tcp.", "_etcd-client-ssl._tcp."
@@ -80,9 +82,11 @@ class World(contextlib.ExitStack):
             return file.exists() and file.read_text() == value
         return value in self.commands[name].text()
 
-    def check(self, server, may_fail=()):
-        """Gives each command what it waits for. A single watch may always fail, and the holder must notice that its lock is gone."""
+    def check(self, server, may_fail=(), may_miss=False):
+        """Gives each command what it waits for. A single watch may always fail, and the holder must notice that its lock is gone.
+        MAY_MISS repeats the write of /late, for a server whose index is still below the one that a command waits for."""
         server.insist("/k", "AFTER")
+        server.insist("/late", "AFTER")
         for key in "/taken?prevValue=x", "/service":  # on an empty server, /taken may be the waiter's own lock
             server.ask("DELETE", "/v2/keys" + key)
         self.client(*self.options, "pull", "--watch", "--report", "/reports/new", "/k", "new")
@@ -99,18 +103,19 @@ class World(contextlib.ExitStack):
             return status == 0 if name == "rollout" else self.shows(name, "AFTER")
 
         def stuck():
-            server.insist("/late", "AFTER")  # again, because a wiped server may not have reached the index of the single watch
+            if may_miss:
+                server.insist("/late", "AFTER")
             return [name for name in COMMANDS if not has_followed(name)]
 
         with contextlib.suppress(AssertionError):
             wait_for(lambda: not stuck(), "the commands", pause_s=1)
         assert stuck() == []
 
-    def certificates(self):
+    def certificates(self, *hosts):
         """Makes them anew, with a new authority. Returns the server's flags."""
         needs("openssl")
-        subprocess.run([os.environ["TOP_SRCDIR"] + "/tools/dev-certs", self.home / "made"], env=environment(DEV_CERTS="server=s"),
-                       stdin=subprocess.DEVNULL, capture_output=True, check=True)
+        subprocess.run([os.environ["TOP_SRCDIR"] + "/tools/dev-certs", self.home / "made", *hosts],
+                       env=environment(DEV_CERTS="server=s"), stdin=subprocess.DEVNULL, capture_output=True, check=True)
         for file in (self.home / "made").glob("*.pem"):
             file.replace(self.home / file.name)
         shutil.rmtree(self.home / "made")
@@ -138,9 +143,9 @@ def publish(names, domain, server):
     return "--discovery-srv", domain, "--insecure-discovery"
 
 
-def behind_relay(world, *flags):
+def behind_relay(world, member=Member):
     """A server, and the relay whose address it advertises."""
-    server = Member(*flags)
+    server = member()
     relay = world.enter_context(Relay(server.address))
     server.flags += ["--advertise-client-urls", relay.url]
     return world.enter_context(server), relay
@@ -285,7 +290,7 @@ def test_the_data_is_wiped(_, world):
     world.advance_watches(server)
     server.stop()
     shutil.rmtree(server.data)
-    world.check(server.start())
+    world.check(server.start(), may_miss=True)
 
 
 def test_the_server_comes_late(_, world):
@@ -299,7 +304,112 @@ def test_the_server_comes_late(_, world):
     world.check(server.start(), may_fail=WATCHES)
 
 
+# ---- what an outage must not change ----
+
+def test_a_holder_leaves_the_lock_of_another_cluster_alone(names, world):
+    """With this TTL, the holder gives up well after a client may change clusters. Both locks even have the same number."""
+    server, other = world.enter_context(Member()), world.enter_context(Member())
+    for member in server, other:
+        wait_for(lambda member=member: member.put("/other") >= 20, "the same index")
+    holder = world.client("--endpoints", "http://held.test:%d" % server.port, "lock", "--ttl", "100", "/held", "--",
+                          "sh", "-c", "echo $$ >pid; echo RUNNING; exec sleep 3600")
+    holder.says("RUNNING")
+    other.ask("POST", "/v2/leases/held", "ttl=3600")
+    number = server.node("/held")["createdIndex"]
+    assert other.node("/held")["createdIndex"] == number
+    old_url = server.url
+    move_with_name(server, names, "held.test")
+    move(other, old_url)
+    assert holder.ended() == 76
+    assert state_of(int((world.home / "pid").read_text())) == "Z"
+    assert (other.node("/held") or {}).get("createdIndex") == number
+
+
+def test_new_records_need_tls_and_a_certificate_for_the_domain(names, world):
+    """While the server is away, its records name one without TLS, and one whose certificate has only its own name."""
+    domain, requests = "secure.test", []
+    flags = world.certificates("stranger." + domain)
+    strangers = world.enter_context(Mock(requests.append)), world.enter_context(Mock(requests.append, tls=flags[1::2]))
+    strangers_ca, server = (world.home / "ca.pem").read_text(), world.enter_context(Member())
+    world.restart_with_tls(server, world.certificates(domain))
+    (world.home / "both.pem").write_text(strangers_ca + (world.home / "ca.pem").read_text())
+    names.records[TLS_SRV + domain] = [(server.port, "m." + domain)]
+    world.start(server, "--ca-file", "both.pem", "--discovery-srv", domain)
+    for record, stranger in zip((SRV, TLS_SRV), strangers):
+        names.records[record + domain] = [(stranger.port, "stranger." + domain)]
+    server.stop()
+    for name in "pull", "register", "rollout", *WATCHES:
+        world.commands[name].says("https://stranger.", 2)
+    server.url = free_url()
+    world.restart_with_tls(server, flags)
+    names.records[TLS_SRV + domain] = [(server.port, "m." + domain)]
+    world.check(server)
+    assert strangers[0].accepted == 0 and strangers[1].accepted > 0 and requests == []
+
+
+def test_https_is_not_left_after_a_reconnect(_, world):
+    """The server comes back with a further URL without TLS. Later, a server with an unknown CA has its address."""
+    flags, server, requests = world.certificates(), world.enter_context(Member()), []
+    plain = world.enter_context(Mock(requests.append))
+    shutil.copy(world.home / "ca.pem", world.home / "trusted.pem")
+    world.restart_with_tls(server, flags)
+    world.start(server, "--ca-file", "trusted.pem", "--endpoints", server.url)
+    server.stop()
+    for name in WATCHES:  # the second list is that of a search or a look
+        world.commands[name].says("/v2/members", 2)
+    world.check(server.start(*flags, "--advertise-client-urls", plain.url + "," + server.url))
+    server.stop()
+    world.enter_context(Mock(requests.append, port=server.port, tls=world.certificates()[1::2]))
+    for name in "pull", "register", *WATCHES:
+        command = world.commands[name]
+        command.says("/v2/members", command.text().count("/v2/members") + 2)
+    assert plain.accepted == 0 and requests == []
+
+
+def test_a_resolver_thread_takes_no_signal(names, world):
+    """A look times out, and leaves its thread behind. That must not take the SIGCHLD of a program."""
+    server = Member()
+    url = "http://slow.test:%d" % server.port
+    server.flags += ["--advertise-client-urls", url]
+    world.enter_context(server).put("/k", "BEFORE")
+    words = [os.environ["COPSE"], "--debug", "--timeout", "10s", "--total-timeout", "10s", "--endpoints", url,
+             *COMMANDS["exec-watch --index-file"].split()]
+    command = world.enter_context(Background(words, cwd=world.home, env=environment(RES_OPTIONS="timeout:30 attempts:5")))
+    command.says("BEFORE")
+    names.silent.add("slow.test")
+    command.says("Cluster-Endpoints", 2)
+    for task in pathlib.Path("/proc/%d/task" % command.pid).iterdir():
+        blocked = int((task / "status").read_text().partition("SigBlk:")[2].split()[0], 16)
+        assert task.name == str(command.pid) or all(blocked >> (n - 1) & 1 for n in (signal.SIGCHLD, signal.SIGTERM, signal.SIGINT))
+    for times in 1, 2, 3:
+        server.put("/k", "AFTER")
+        command.says("AFTER", times)
+
+
+def test_pull_logs_an_outage_once(_, world):
+    server = world.enter_context(Member())
+    server.put("/k", "BEFORE")
+    dead = "http://127.0.0.1:%d" % refusing_port()
+    command = world.client("--endpoints", server.url + "," + dead, *COMMANDS["pull"].split())
+    wait_for(server.watchers, "the watch")
+    server.kill()
+    command.says("is unavailable")
+    command.says(dead + "/v2/members", command.text().count(dead + "/v2/members") + 4)
+    assert len([line for line in command.text().splitlines() if line.count("connection refused") == 2]) == 1
+
+
 # ---- what a look may cost ----
+
+def test_a_watch_of_etcd_keeps_its_connection(_, world):
+    needs("etcd")
+    server, relay = behind_relay(world, Etcd)
+    command = watch(world, server, "--endpoints", relay.url)
+    accepted, looks = relay.accepted, relay.count(LOOK)
+    wait_for(lambda: server.put("/k") and relay.count(LOOK) > looks, "the look", pause_s=0.5)
+    server.put("/k", "AFTER")
+    command.says("AFTER")
+    assert relay.accepted == accepted
+
 
 def test_a_look_leaves_no_connection(_, world):
     server, relay = behind_relay(world)
@@ -397,7 +507,7 @@ def main():
             raise Skipped("no network of its own")
         # Only these make the thread that reads the records outlast its caller's wait.
         threaded = [test_a_silent_name_server_holds_up_nothing, test_records_that_come_late_are_used]
-        return run(threaded if os.environ.get("COPSE_SANITIZE") == "thread" else None, jobs=8, args=[NameServer()], each=World)
+        return run(threaded if os.environ.get("COPSE_SANITIZE") == "thread" else None, jobs=10, args=[NameServer()], each=World)
 
 
 if __name__ == "__main__":
