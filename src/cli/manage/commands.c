@@ -116,12 +116,18 @@ static const struct opt_def status_defs[] = {
      .kind = OPT_TEXT,
      .value_name = "member",
      .text = "before you stop this member: exit with status 0 only if a majority is up without it"},
+    {.name = "wait",
+     .kind = OPT_TIME,
+     .value_name = "time",
+     .text = "wait up to this long until all members are up and have a leader, or until --without "
+             "is satisfied. Then exit with status 0, even if versions are mixed, for example"},
 };
 
 const struct ctl_command manage_commands[] = {
     {"status", "show the members, and what needs action", " ",
      "The exit status is 0 if all is well, 5 if not, and 2 if no member answers.",
-     DEFS(status_defs), .run = status_run, .examples = {"status", "status -o json"}},
+     DEFS(status_defs), .copse_only_defs = 1, .run = status_run,
+     .examples = {"status", "status -o json"}},
     {"cluster-health", "check whether each member is healthy", " ",
      "The exit status is 0 if all are healthy, 5 if not, and 4 if the members cannot be\n"
      "   listed. The command status says more about what is wrong.",

@@ -1,7 +1,7 @@
 /* copse status: shows GET /v2/status. */
 #include "base/num.h"
 #include "cli/manage/commands.h"
-#include "cli/manage/status_fetch.h"
+#include "cli/manage/status_wait.h"
 #include "client/common/preview.h"
 #include "client/common/print.h"
 
@@ -113,32 +113,26 @@ static void show(const struct session *s, const json_t *status)
 
 /* Tells whether the cluster keeps its majority if this member stops. Other problems do not count,
  * because a member that needs a repair causes them. */
-static enum exit_status judge_without(const json_t *members, const char *name)
+static enum exit_status judge_without(const json_t *status, const char *name)
 {
-    unsigned voters = 0, others_up = 0;
-    bool is_known = false;
+    struct status_remainder rest = status_without(status, name);
 
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *m = json_array_get(members, i);
-        bool votes = !span_eq(node_text(m, "role"), SPAN("standby"));
-
-        voters += votes;
-        if (span_eq(node_text(m, "name"), span_of(name)) ||
-            span_eq(node_text(m, "id"), span_of(name)))
-            is_known = true;
-        else
-            others_up += votes && span_eq(node_text(m, "state"), SPAN("up"));
-    }
     fflush(stdout);
-    if (!is_known)
+    if (!rest.is_known)
         return session_refuse("--without names no member of this cluster. If you have already "
                               "removed it, or it has never started, you can skip this check");
-
-    bool is_majority = others_up > voters / 2;
-
     fprintf(stderr, "\nWithout %s, the members that are up are %s majority: %u of %u.\n", name,
-            is_majority ? "a" : "no", others_up, voters);
-    return is_majority ? EXIT_FINE : EXIT_UNHEALTHY;
+            rest.is_majority ? "a" : "no", rest.others_up, rest.voters);
+    return rest.is_majority ? EXIT_FINE : EXIT_UNHEALTHY;
+}
+
+static enum exit_status judge_wait(struct buf *obstacle)
+{
+    if (obstacle->len == 0)
+        return EXIT_FINE;
+    fflush(stdout);
+    fprintf(stderr, "\nThe wait has timed out, because %s.\n", buf_cstr(obstacle));
+    return EXIT_UNHEALTHY;
 }
 
 enum exit_status status_run(struct session *s, const struct opts *o)
@@ -151,21 +145,30 @@ enum exit_status status_run(struct session *s, const struct opts *o)
     if (result != EXIT_FINE)
         return result;
 
-    struct fail f = {0};
-    json_t *status = status_fetch(s, &f);
+    const char *without = opts_get(o, "without")->set ? opts_text(o, "without") : NULL;
+    bool waits = !session_is_etcdctl(s) && opts_get(o, "wait")->set;
+    struct status_result r;
+    struct buf obstacle = {0};
 
-    result = json_is_true(json_object_get(status, "healthy")) ? EXIT_FINE : EXIT_UNHEALTHY;
-    if (status == NULL)
-        result = session_fail(&f, session_status_of(&f));
-    else if (session_wants_json(s))
-        print_json(status);
+    if (waits)
+        status_wait(s, (uint64_t)opts_int(o, "wait"), without, &r, &obstacle);
     else
-        show(s, status);
+        status_fetch(s, &r);
+
+    result = json_is_true(json_object_get(r.status, "healthy")) ? EXIT_FINE : EXIT_UNHEALTHY;
+    if (r.status == NULL)
+        result = session_fail(&r.fail, session_status_of(&r.fail));
+    else if (session_wants_json(s))
+        print_json(r.status);
+    else
+        show(s, r.status);
     if (!session_is_etcdctl(s))
-        advised_command_print_warning(&s->client.command_start, node_text(status, "warning"));
-    if (status != NULL && opts_get(o, "without")->set)
-        result = judge_without(json_object_get(status, "members"), opts_text(o, "without"));
-    json_decref(status);
-    fail_fini(&f);
+        advised_command_print_warning(&s->client.command_start, node_text(r.status, "warning"));
+    if (r.status != NULL && without != NULL)
+        result = judge_without(r.status, without);
+    else if (r.status != NULL && waits)
+        result = judge_wait(&obstacle);
+    status_result_fini(&r);
+    buf_fini(&obstacle);
     return result;
 }

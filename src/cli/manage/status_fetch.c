@@ -13,7 +13,8 @@
 
 struct response {
     const char *endpoint;
-    int http_status; /* 0: there was no response */
+    int http_status;       /* 0: there was no response */
+    enum fail_cause cause; /* why there was none */
     struct buf cluster_id;
     json_t *status; /* or NULL */
     size_t allies;  /* responses that name the same cluster and members, with this one */
@@ -29,6 +30,7 @@ static void take_response(struct http_exchange *x, struct fail *f)
         const char *reason = buf_cstr(&x->fail.text), *slashes = strstr(r->endpoint, "//");
         bool names_address = slashes != NULL && strstr(reason, slashes + 2) != NULL;
 
+        r->cause = x->fail.cause;
         if (names_address && voice_get() == VOICE_PLAIN)
             buf_printf(&f->text, "\n%s", reason);
         else
@@ -81,6 +83,16 @@ static void ask_all(const struct session *s, struct client *c, struct response *
     if (!has_connected && c->advice == NULL && voice_get() == VOICE_PLAIN)
         buf_printf(&f->detail, "%s", client_advice_for_outage(f));
     http_many_free(calls);
+}
+
+/* For a response without a status. A gateway that is overloaded, or reaches no member, may recover.
+ * A handshake also fails if the server is just stopping. */
+static bool is_misdirected(const struct response *r)
+{
+    if (r->http_status != 0)
+        return r->http_status < 500 && r->http_status != 408 && r->http_status != 429;
+    return r->cause == FAIL_TLS_UNKNOWN_CA || r->cause == FAIL_TLS_OTHER_NAME ||
+           r->cause == FAIL_TLS_OUT_OF_DATE || r->cause == FAIL_TLS_REFUSED;
 }
 
 /* ---- comparing ---- */
@@ -451,14 +463,16 @@ static bool join(struct response *best, struct response *r, const struct respons
     return is_healthy(r->status);
 }
 
-json_t *status_fetch(struct session *s, struct fail *f)
+void status_fetch(struct session *s, struct status_result *out)
 {
     size_t count = s->client.endpoints.count;
     struct response *responses = mem_zalloc((count + ADVERTISED_MAX) * sizeof(*responses));
     struct endpoints advertised = {0};
     bool is_well = true;
 
-    ask_all(s, &s->client, responses, f);
+    *out = (struct status_result){.others = json_array()};
+    s->client.advice = NULL; /* of an earlier call */
+    ask_all(s, &s->client, responses, &out->fail);
 
     struct response *best = choose(responses, count);
 
@@ -482,10 +496,23 @@ json_t *status_fetch(struct session *s, struct fail *f)
         buf_fini(&verdict);
     }
     for (size_t i = 0; i < count; i++) {
-        json_decref(responses[i].status);
-        buf_fini(&responses[i].cluster_id);
+        struct response *r = &responses[i];
+
+        if (best == NULL && (count == 1 || strcmp(r->endpoint, LEGACY_ENDPOINT) != 0))
+            out->is_misdirected |= is_misdirected(r);
+        if (r != best && r->status != NULL)
+            CP_ASSERT(json_array_append(out->others, r->status) == 0);
+        json_decref(r->status);
+        buf_fini(&r->cluster_id);
     }
     endpoints_fini(&advertised);
     mem_free(responses);
-    return status;
+    out->status = status;
+}
+
+void status_result_fini(struct status_result *result)
+{
+    json_decref(result->status);
+    json_decref(result->others);
+    fail_fini(&result->fail);
 }

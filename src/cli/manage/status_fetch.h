@@ -6,7 +6,16 @@
 
 #include <jansson.h>
 
-/* Returns the status of the member that knows most. Its problems include what only other endpoints
- * report, and where they contradict it. An endpoint that does not respond is no problem by itself.
- * Returns NULL, with the reasons in `f`, if no endpoint has a status. Free `f` in either case. */
-json_t *status_fetch(struct session *s, struct fail *f);
+struct status_result {
+    /* Of the member that knows most. Its problems include what only other endpoints report, and
+     * where they contradict it. An endpoint that does not respond is no problem by itself. */
+    json_t *status;
+    json_t *others; /* an array of what the other members have sent */
+
+    /* If no endpoint has a status, `status` is NULL, and these say why. */
+    struct fail fail;
+    bool is_misdirected; /* an endpoint or a TLS option is wrong, so a retry would not help */
+};
+
+void status_fetch(struct session *s, struct status_result *out);
+void status_result_fini(struct status_result *result);

@@ -1,0 +1,150 @@
+#include "cli/manage/status_wait.h"
+
+#include "base/clock.h"
+#include "client/common/backoff.h"
+#include "client/common/preview.h"
+#include "client/common/reply.h"
+
+#include <stdio.h>
+#include <unistd.h>
+
+/* The least time between two lines at a terminal, because some problems name a changing number. */
+#define LINE_PAUSE_NS (3 * (uint64_t)NS_PER_S)
+/* A server that stops during a TLS handshake can look like one that refuses our certificate. */
+#define MISDIRECTED_MAX 2
+
+static bool votes(const json_t *member)
+{
+    return !span_eq(node_text(member, "role"), SPAN("standby"));
+}
+
+static bool is_up(const json_t *member)
+{
+    return span_eq(node_text(member, "state"), SPAN("up"));
+}
+
+static bool has_leader(const json_t *status)
+{
+    return node_text(status, "leader").len > 0;
+}
+
+struct status_remainder status_without(const json_t *status, const char *member)
+{
+    const json_t *members = json_object_get(status, "members");
+    struct status_remainder rest = {0};
+
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *m = json_array_get(members, i);
+
+        rest.voters += votes(m);
+        if (span_eq(node_text(m, "name"), span_of(member)) ||
+            span_eq(node_text(m, "id"), span_of(member)))
+            rest.is_known = true;
+        else
+            rest.others_up += votes(m) && is_up(m);
+    }
+    rest.is_majority = rest.others_up > rest.voters / 2;
+    return rest;
+}
+
+/* The cluster works in spite of these problems, and waiting would not end them. A full disk still
+ * counts, because its member is not up. */
+static bool is_tolerated(const json_t *status, struct span kind)
+{
+    static const char *const kinds[] = {"versions",  "even_members", "disk",
+                                        "slow_disk", "memory",       "certificate"};
+
+    for (size_t i = 0; i < CP_COUNT(kinds); i++)
+        if (span_eq(kind, span_of(kinds[i])))
+            return true;
+    /* A single server works at any peer URL, and plain `status` succeeds too. */
+    return span_eq(kind, SPAN("address")) && node_number(status, "total") == 1;
+}
+
+/* Appends the first obstacle that this status shows, if there is one. */
+static void find_in_status(const json_t *status, struct buf *obstacle)
+{
+    const json_t *members = json_object_get(status, "members");
+    const json_t *problems = json_object_get(status, "problems");
+
+    if (!has_leader(status))
+        buf_lit(obstacle, "there is no leader");
+    for (size_t i = 0; i < json_array_size(members) && obstacle->len == 0; i++) {
+        const json_t *m = json_array_get(members, i);
+
+        if (is_up(m) && votes(m))
+            continue;
+        preview_text(obstacle, node_text(m, node_text(m, "name").len > 0 ? "name" : "id"));
+        if (is_up(m)) {
+            buf_lit(obstacle, " does not vote yet");
+        } else {
+            buf_lit(obstacle, " is not up (");
+            preview_text(obstacle, node_text(m, "state"));
+            buf_char(obstacle, ')');
+        }
+    }
+    for (size_t i = 0; i < json_array_size(problems) && obstacle->len == 0; i++)
+        if (!is_tolerated(status, node_text(json_array_get(problems, i), "kind")))
+            preview_text(obstacle, node_text(json_array_get(problems, i), "message"));
+}
+
+static void find_obstacle(const struct client *c, const struct status_result *r,
+                          const char *without, struct buf *obstacle)
+{
+    if (r->status == NULL) {
+        buf_lit(obstacle, "no member responds at ");
+        endpoints_join(&c->origin.endpoints, ", ", obstacle);
+        return;
+    }
+    if (without != NULL) {
+        struct status_remainder rest = status_without(r->status, without);
+
+        /* A member without a leader may not know all names yet. Otherwise the name is wrong. */
+        if (!rest.is_known && !has_leader(r->status))
+            buf_lit(obstacle, "there is no leader");
+        else if (rest.is_known && !rest.is_majority)
+            buf_printf(obstacle, "no majority is up without %s", without);
+        return;
+    }
+    find_in_status(r->status, obstacle);
+    for (size_t i = 0; i < json_array_size(r->others) && obstacle->len == 0; i++) {
+        const json_t *other = json_array_get(r->others, i);
+
+        if (node_number(other, "total") != node_number(r->status, "total"))
+            buf_lit(obstacle, "a change of members has not reached all of them");
+        else
+            find_in_status(other, obstacle);
+    }
+}
+
+void status_wait(struct session *s, uint64_t wait_ns, const char *without,
+                 struct status_result *out, struct buf *obstacle)
+{
+    uint64_t end_ns = clock_mono_ns(&clock_system) + wait_ns;
+    uint64_t next_line_ns = isatty(STDERR_FILENO) != 0 ? 0 : UINT64_MAX;
+    struct backoff backoff = {0};
+    struct buf shown = {0};
+
+    for (unsigned misdirected = 0;;) {
+        status_fetch(s, out);
+        find_obstacle(&s->client, out, without, obstacle);
+        misdirected = out->is_misdirected ? misdirected + 1 : 0;
+
+        uint64_t now_ns = clock_mono_ns(&clock_system);
+
+        if (obstacle->len == 0 || misdirected == MISDIRECTED_MAX || now_ns >= end_ns)
+            break;
+        if (misdirected == 0 && now_ns >= next_line_ns &&
+            !span_eq(buf_as_span(obstacle), buf_as_span(&shown))) {
+            fprintf(stderr, "Waiting, because %s.\n", buf_cstr(obstacle));
+            buf_clear(&shown);
+            buf_span(&shown, buf_as_span(obstacle));
+            next_line_ns = now_ns + LINE_PAUSE_NS;
+        }
+        if (!backoff_pause(&backoff, &s->client, end_ns))
+            break;
+        status_result_fini(out);
+        buf_clear(obstacle);
+    }
+    buf_fini(&shown);
+}

@@ -1,0 +1,20 @@
+/* The conditions of status --wait and --without. */
+#pragma once
+
+#include "cli/manage/status_fetch.h"
+
+/* What is left if one member stops. */
+struct status_remainder {
+    bool is_known; /* the cluster has that member */
+    unsigned voters, others_up;
+    bool is_majority;
+};
+
+/* `member` is a name or an id. */
+struct status_remainder status_without(const json_t *status, const char *member);
+
+/* Repeats status_fetch until all members are up, vote and have a leader, or until a majority is up
+ * `without` that member, unless that is NULL. Stops early if waiting cannot help. `out` is the last
+ * result. `obstacle` must be empty, and gets what was still missing, if anything. */
+void status_wait(struct session *s, uint64_t wait_ns, const char *without,
+                 struct status_result *out, struct buf *obstacle);

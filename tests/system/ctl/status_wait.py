@@ -1,0 +1,140 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""copse status --wait."""
+import json
+import os
+import subprocess
+import sys
+import tempfile
+
+from lib.cluster import Cluster
+from lib.harness import PATIENCE_S, run, wait_for
+from lib.member import PATIENT, Member, copse, environment, free_url
+from lib.mock import Mock
+from lib.plain_program import plain_program
+from system.ctl.typist import Typist
+from system.init.initialized import Prod
+
+TOLERATED = "versions", "even_members", "disk", "slow_disk", "memory", "certificate"
+
+
+def wait(servers, *words, time=PATIENCE_S):
+    return copse("--endpoints", ",".join(server.url for server in servers), "status", "--wait", str(time), *words)
+
+
+def status_of(*kinds, size=3, odd=None, position=0, **fields):
+    """Has problems of these KINDS. The member at POSITION gets the fields of ODD."""
+    members = [{"id": str(n), "name": "m%d" % n, "state": "up", "role": "follower"} for n in range(1, size + 1)]
+    members[position].update(odd or {})
+    return {"verdict": "the verdict", "healthy": not kinds, "self": "1", "leader": "1", "total": size, "members": members,
+            "problems": [{"kind": kind, "message": "it has " + kind, "remedy": "Mend it."} for kind in kinds], **fields}
+
+
+def sends(*responses):
+    """A server with these statuses, or HTTP errors, of which it repeats the last."""
+    left = list(responses)
+
+    def answer(request):
+        response = left.pop(0) if len(left) > 1 else left[0]
+        request.reply(*((response,) if isinstance(response, int) else (200, json.dumps(response))))
+    return Mock(answer)
+
+
+def test_a_terminal_shows_what_is_missing():
+    with Cluster(3) as c:
+        words = [os.environ["COPSE"], *PATIENT, "--endpoints", c.all[0].url, "status", "--wait", "1h"]
+        with Typist(words, env=environment()) as typist:
+            typist.sees("Waiting, because no member responds at %s.\n" % c.all[0].url)
+            c.start(*c.all[:2])
+            typist.sees("Waiting, because m3 is not up")
+            c.start(c.all[2])
+            assert typist.sees("3 of 3 members up").ended() == 0
+            assert typist.screen.count("members up") == 1 and "Is the server running" not in typist.screen
+
+
+def test_a_rolling_restart_goes_by_the_exit_status():
+    with Cluster(3) as c:
+        c.start()
+        assert wait(c.all)[0] == 0
+        for member, other in zip(c.all, c.all[1:] + c.all):
+            member.stop()
+            assert wait(c.all, "--without", member.name)[0] == 0
+            wait_for(lambda other=other: wait(c.all, "--without", other.name, time=0)[0] == 5, "a second member may stop")
+            status, text = wait(c.all, time="200ms")
+            assert status == 5 and "The wait has timed out" in text and "Waiting" not in text
+            member.launch(c.initial())
+            status, text = wait(c.all, "-o", "json")
+            assert status == 0 and json.loads(text)["up"] == 3
+
+
+def test_a_wrong_endpoint_fails_as_without_the_option():
+    with Prod() as p, Member() as plain, sends(404) as etcd:
+        (secure,) = p.init("m1")
+        secure.launch().is_up()
+        for url in etcd.url, plain.peer, secure.url, secure.url.replace("https:", "http:"):
+            expected = copse("--endpoints", url, "status")
+            assert expected[0] != 0 and copse("--endpoints", url, "status", "--wait", "1h") == expected
+            assert copse("--endpoints", url + "," + free_url(), "status", "--wait", "1h")[0] == expected[0]
+
+
+def test_it_outlasts_a_gateway_without_members():
+    for error in 429, 502:
+        with sends(error, error, status_of()) as gateway:
+            status, text = wait([gateway])
+            assert status == 0 and text.startswith("the verdict") and str(error) not in text
+
+
+def test_nobody_answers():
+    status, text = copse("--endpoints", free_url(), "status", "--wait", "300ms")
+    assert status == 2 and text.count("no member reported its status") == 1
+
+
+def test_which_problems_count():
+    with sends(status_of(*TOLERATED)) as server:
+        status, text = wait([server])
+        assert status == 0 and all("it has " + kind in text for kind in TOLERATED)
+    for kinds in ("lag", "disk", "memory"), ("disk", "address", "memory"), ("disk", "memory", "a_future_kind"):
+        with sends(status_of(*kinds)) as server:
+            status, text = wait([server], time=0)
+            assert status == 5 and "because it has %s." % (set(kinds) - set(TOLERATED)).pop() in text
+    with sends(status_of("address", size=1)) as server:
+        assert wait([server])[0] == 0
+
+
+def test_each_member_must_be_up_and_vote():
+    for position in range(3):
+        for odd, reason in ({"state": "failing"}, "is not up (failing)"), ({"role": "standby"}, "does not vote yet"):
+            with sends(status_of("disk", odd=odd, position=position)) as server:
+                status, text = wait([server], time=0)
+                assert status == 5 and "because m%d %s." % (position + 1, reason) in text
+
+
+def test_all_endpoints_must_agree():
+    for view in {"odd": {"role": "standby"}}, {"size": 2}, {"leader": None}:
+        with sends(status_of()) as leader, sends(*[status_of(self="2", **view)] * 2, status_of(self="2")) as follower:
+            assert wait([leader, follower])[0] == 0 and follower.accepted == 3
+    with Member() as one, Member() as another:
+        assert wait([one, another], time="200ms")[0] == 5
+
+
+def test_without_waits_for_a_majority_but_not_for_a_wrong_name():
+    joining, down = status_of(size=1, leader=None), status_of(odd={"state": "unreachable"}, position=1)
+    with sends(joining, down, status_of()) as server:
+        status, text = wait([server], "--without", "m3")
+        assert status == 0 and text.count("majority") == 1 and server.accepted == 3
+        assert wait([server], "--without", "m4")[0] == 1 and server.accepted == 4
+
+
+def test_etcdctl_lacks_the_option():
+    with tempfile.TemporaryDirectory() as top, sends(status_of()) as server:
+        os.symlink(os.path.abspath(os.environ["COPSE"]), top + "/etcdctl")
+
+        def etcdctl(*words):
+            return subprocess.run([top + "/etcdctl", *PATIENT, "--endpoints", server.url, "status", *words], env=environment(),
+                                  capture_output=True, text=True, check=False)
+        assert etcdctl().returncode == 0 and etcdctl("--wait", "1s").returncode != 0 and "--wait" not in etcdctl("--help").stdout
+
+
+if __name__ == "__main__":
+    Member.program = plain_program()
+    sys.exit(run())
