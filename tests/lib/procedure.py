@@ -1,10 +1,10 @@
 """Reads the procedures of the manual: numbered steps that a test types on the hosts that they name.
 
     <!-- procedure NAME -->
-    1. **On `m1`, after `copse init`**, wait until this says `3 of 3 members up`:
+    1. **On `m1`, after `copse init`**, check that this says `3 of 3 members up`:
 
        ```sh
-       copse status
+       copse status --wait 2m
        ```
 
 The last bold phrase before a block of `sh` names its hosts, and after commas its conditions. If the text before the block says
@@ -18,6 +18,8 @@ import textwrap
 
 PROCEDURE = re.compile(r"^<!-- procedure (\S+) -->\n((?:(?:\d+\. .*| .*|)\n)+)", re.M)
 FENCE = re.compile(r"^ +```(\w*)\n(.*?)^ +```\n", re.M | re.S)
+# A procedure passes through even numbers of members, and a busy machine has slow syncs.
+EXPECTED_PROBLEM = re.compile(r"\d members survive no more failures|has a slow disk")
 
 
 @dataclasses.dataclass
@@ -37,6 +39,16 @@ class Step:
 
     def links_to(self, anchor):
         return anchor + ")" in self.text
+
+
+def has_worked(done):
+    """Whether an operator goes on after this command. If it is `copse status` and finds all members up, it may name only the expected
+    problems. Without --wait, as in older manuals, these give the exit status 5."""
+    if not re.match(r"(\d) of \1 members up", done.stdout):
+        return done.returncode == 0
+    problems = re.findall(r"\n\n(?!Warning: )(.+)\n  ", done.stdout)
+    statuses = (0, 5) if problems and "--wait" not in str(done.args) else (0,)
+    return done.returncode in statuses and all(map(EXPECTED_PROBLEM.search, problems))
 
 
 def place_of(prose):

@@ -5,6 +5,7 @@
 
 #define VARIABLES "/etc/default/copse"
 #define DATA      "/var/lib/copse"
+#define WAIT      "status --wait 2m"
 #define JOIN_MAX  16 /* as many members as --join takes */
 /* Keeps a host without data from founding a cluster. */
 #define NEVER_FOUND "echo COPSE_INITIAL_CLUSTER_STATE=existing >>" VARIABLES
@@ -173,8 +174,8 @@ static void begin(const struct steps *s)
 
     buf_lit(s->out,
             "Only local files have changed. Run these commands one at a time and in one shell, "
-            "because the first chooses the cluster.\nRepeat each copse status until all members "
-            "are up, and it does not say \"no leader\".\nIf a host has a copse before 1.9.0, "
+            "because the first chooses the cluster.\nEach copse status waits for the members. "
+            "Go on only if it succeeds.\nIf a host has a copse before 1.9.0, "
             "\"Repair without systemd\" in repair.md has the steps in place of copse service.\n"
             "If init has made only the certificates of this cluster, follow secure-later.md "
             "instead, because\nits copse.yaml would lock out your clients.\n");
@@ -183,7 +184,7 @@ static void begin(const struct steps *s)
     if (c->kind == CHANGE_REPLACE || (c->kind == CHANGE_MOVE && c->before.n >= 3))
         buf_printf(s->out,
                    "\nGo on only if the next command finds a majority, even though %s may be "
-                   "down:\n\n  copse status --without %s\n",
+                   "down:\n\n  copse " WAIT " --without %s\n",
                    c->subject->name, c->subject->name);
 }
 
@@ -218,7 +219,7 @@ static void join(const struct steps *s, const struct planned_member *m)
         on_host_with_all(s, m, "copse service join ", "");
     else
         start(s, m);
-    buf_lit(s->out, "  copse status\n");
+    buf_lit(s->out, "  copse " WAIT "\n");
 }
 
 static void update_endpoints(const struct steps *s)
@@ -257,7 +258,7 @@ static void prepare_addition(const struct steps *s)
     } else {
         buf_lit(s->out, "\nCheck the present members:\n\n");
     }
-    buf_lit(s->out, "  copse status\n");
+    buf_lit(s->out, "  copse " WAIT "\n");
 }
 
 static void prepare_replacement(const struct steps *s)
@@ -278,7 +279,7 @@ static void remove_member(const struct steps *s)
     stop(s, s->change->subject);
     set_data_aside(s, s->change->subject);
     by_hand(s, s->change->subject, "delete the directory in which it ran, if that is now empty");
-    buf_lit(s->out, "  copse status\n");
+    buf_lit(s->out, "  copse " WAIT "\n");
 }
 
 static void move_member(const struct steps *s)
@@ -311,7 +312,7 @@ static void move_member(const struct steps *s)
     buf_printf(s->out, "\nStart %s at its new address:\n\n", m->name);
     copy_files(s, m);
     start(s, m);
-    buf_lit(s->out, "  copse status\n");
+    buf_lit(s->out, "  copse " WAIT "\n");
     if (is_service(s, m))
         buf_lit(s->out, "\nIf you use copse.socket, enable that again too.\n");
 }
@@ -354,7 +355,7 @@ static void continue_alone(const struct steps *s)
         by_hand(s, m, "start its server once with --force-new-cluster, and stop it when it serves");
         start(s, m);
         ask(s, m);
-        buf_lit(s->out, " status\n");
+        buf_lit(s->out, " " WAIT "\n");
         buf_fini(&others);
         if (is_service(s, m))
             buf_lit(s->out, "  # If it still lists other members, disable it again, and run there: "
@@ -423,10 +424,9 @@ static void create_cluster(const struct steps *s)
         buf_printf(s->out, " && ssh -n %s 'systemctl enable copse && systemctl restart copse'\n",
                    m->at.host);
     }
-    buf_lit(s->out, "\nThen log in. Repeat this until all members are up, and it does not say "
-                    "\"no leader\":\n\n  . ");
+    buf_lit(s->out, "\nThen log in, and check that all members come up:\n\n  . ");
     settings_path(s->out, s->dir, "admin", "env");
-    buf_lit(s->out, " && copse status\n\nOnly then keep each member from founding a new, empty "
+    buf_lit(s->out, " && copse " WAIT "\n\nOnly then keep each member from founding a new, empty "
                     "cluster if it ever loses its data:\n\n");
     for (const struct planned_member *m = list->members; m < list->members + list->n; m++)
         forbid_second_founding(s, m);

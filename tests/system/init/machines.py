@@ -32,7 +32,7 @@ def test_the_example_works_as_typed(lan):
             lan.must("ssh %s rm -rf /etc/copse" % host)  # a fresh machine has none
             lan.must(start)
             guest.has_tried()
-        wait_for(lambda: lan.sh(status).stdout.startswith("3 of 3 members up"), "not all are up", pause_s=0.2)
+        assert lan.must(status).startswith("3 of 3 members up")
         wait_for(lambda: lan.sh(". prod/admin/env && copse set /a 1 && copse ls").stdout == "1\n/a\n", "root cannot write", pause_s=0.2)
     for host, line in zip(HOSTS, protections):
         wait_for(lambda line=line: lan.sh(line).returncode == 0, line, pause_s=0.2)
@@ -82,7 +82,7 @@ def test_a_server_with_default_settings_is_told_how_to_grow(lan):
     client = "copse --endpoints http://10.0.0.5:2379 "
     wait_for(lambda: lan.sh(client + "member update default http://10.0.0.5:2380").returncode == 0, "no update", pause_s=0.2)
     start("10.0.0.6", *added.stdout.replace("localhost", "10.0.0.5").splitlines()[2:])
-    wait_for(lambda: lan.sh(client + "status").stdout.startswith("2 of 2 members up"), "m2 does not join", pause_s=0.2)
+    assert lan.must(client + "status --wait 2m").startswith("2 of 2 members up")
     assert "loopback" not in lan.sh(client + "member add m3 http://10.0.0.8:2380").stderr
 
 

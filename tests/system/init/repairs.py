@@ -12,7 +12,7 @@ import sys
 from lib import quick_passwords
 from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
-from lib.procedure import Manual
+from lib.procedure import Manual, has_worked
 from lib.released_program import RELEASES
 
 HOSTS = ["10.0.0.1", "10.0.0.2", "10.0.0.3"]
@@ -34,11 +34,8 @@ def type_steps(lan, init):
     """Returns all that the steps print. The systemctl of these hosts does not wait until a member serves, so we do."""
     printed = ""
     for command in re.findall(r"^  (?!https:|#)(.*)", lan.must("copse init prod " + init), re.M):
-        if re.search(r"copse .*status|^\.", command):
-            wait_for(lambda c=command: has_worked(as_root(lan, c)), command, pause_s=0.2)
-            continue
         done = as_root(lan, command)
-        assert done.returncode == 0, done
+        assert has_worked(done), done
         printed += done.stdout
         if started := re.match(r"ssh -n (\S+) 'systemctl (enable --now|restart)", command):
             ready = "copse --no-sync --endpoints https://%s:2379 ls --quorum" % started[1]
@@ -74,7 +71,7 @@ def type_step(lan, step, m2=2):
                 wait_for(lambda c=command: has_worked(as_root(lan, c)), command, pause_s=0.2)
             else:
                 done = as_root(lan, command)
-                assert done.returncode == 0, done
+                assert has_worked(done), done
 
 
 def restore(lan, manual):
@@ -102,11 +99,6 @@ def old_manual(lan):
         raise Skipped("git does not have version 1.8.0")
     subprocess.run(["tar", "-x", "-C", lan.top], input=archive.stdout, check=True)
     return Manual(lan.top / "old")
-
-
-def has_worked(done):
-    """An even number of members, or a busy machine, gives the exit status 5 too."""
-    return done.returncode == 0 or re.match(r"(\d) of \1 members up; (?!no leader)", done.stdout)
 
 
 def set_up(lan):
@@ -167,7 +159,7 @@ def test_a_rebuild_keeps_the_settings_of_the_hosts(lan):
 def test_the_replacement_of_the_wrong_member_stops_at_its_first_step(lan):
     set_up(lan)
     lan.machines["10.0.0.3"].power_off()
-    check = re.findall(r"^  (.*)", lan.must("cp -r prod copy && copse init copy --replace m2"), re.M)[1]
+    check = re.findall(r"^  (.*)", lan.must("cp -r prod copy && copse init copy --replace m2"), re.M)[1].replace("2m", "1s")
     wait_for(lambda: as_root(lan, check).returncode == 5, "the check passes", pause_s=0.2)
     assert "Without m2, the members that are up are no majority" in as_root(lan, check).stderr
     type_steps(lan, "--replace m3")

@@ -17,8 +17,7 @@ from lib.procedure import Manual
 MANUAL = Manual()
 PAGES = "operate.md", "repair.md", "backup.md", "security.md", "secure-later.md"
 HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2], "the new host": [5], "your computer": [None]}
-TRUE = {"after `copse init`", "with three or more members", "if the host still exists", "if the address of `m1` is new",
-        "unless it returns to its old cluster under its old name and address", "for each member"}
+TRUE = {"after `copse init`", "with three or more members", "if the host still exists", "if the address of `m1` is new", "for each member"}
 THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
 LOG_IN = [".", "prod/admin/env"]
 
@@ -81,7 +80,10 @@ def test_add(top):
 
 
 def test_add_to_a_single_member(top):
-    compare(top, "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3", [LOG_IN, *settings_of(2, 3, are_new=True), *with_repetition("grow-single")])
+    prepare = written("add-member", [1, 2], true={"if it is the only member"})
+    join = [[word.removesuffix(",10.0.0.4") for word in words] for words in written("add-member", MANUAL.repeated("add-member"))]
+    compare(top, "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3",
+            [LOG_IN, *settings_of(2, 3, are_new=True), *prepare, *recast(join, 4, 2), *recast(join, 4, 3)])
 
 
 def test_remove(top):
@@ -161,7 +163,7 @@ def test_a_fetched_password_replaces_none(top):
 
 def test_a_procedure_that_stops_a_member_first_checks_the_others(_):
     stop_all = {"set-up", "begin-again", "majority-lost", "restore", "choose-another-backup", "go-back-to-etcd"}
-    only_member = {"grow-single", "open-server", "restore-server", "new-address-single", "files-deleted"}
+    only_member = {"add-member", "open-server", "restore-server", "new-address-single", "files-deleted"}
     no_member = {"remove-member", "reuse-host", "set-data-aside"}  # the cluster has let the host go
     checked = []
     for name, (_page, steps) in MANUAL.procedures.items():

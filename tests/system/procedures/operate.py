@@ -31,9 +31,7 @@ def run_another_server(host):
 
 def reuse(site, host, for_a_new_cluster=False):
     with Steps(site, "reuse-host") as steps:
-        steps.cast(hosts={"the used host": [host]},
-                   conditions={"unless it returns to its old cluster under its old name and address": True,
-                               "if you are setting up a new cluster": for_a_new_cluster})
+        steps.cast(hosts={"the used host": [host]}, conditions={"if you are setting up a new cluster": for_a_new_cluster})
         steps.type()
 
 
@@ -110,13 +108,13 @@ def give_settings(site, member, is_new=False, old_host=None, names_all=False):
         steps.type_rest()
 
 
-def join_in_turn(steps, members):
-    """For a procedure that has m2 as its example, and says which steps to repeat for m3."""
+def join_in_turn(steps, members, example="m2"):
+    """For a procedure in which EXAMPLE joins, and which says what to repeat for the next member."""
     numbers = steps.repeated()
     steps.type_before(numbers[0])
     steps.skip(*numbers)  # there may be no members
     for member in members:
-        steps.cast(m2=member)
+        steps.cast(**{example: member})
         steps.type(*numbers)
 
 
@@ -204,25 +202,18 @@ def remove_member(site, steps):
     update_endpoints(site)
 
 
-@procedure("grow-single", when=lambda site: len(site.members) == 1)
-def grow_single(site, steps):
-    """It may stop at two members, so that later procedures meet that size too."""
-    new = [prepare_new_member(site) for _ in range(site.random.choice([1, 2]))]
+def add(site, steps, count=1):
+    """Returns the new members."""
+    new = [prepare_new_member(site) for _ in range(count)]
     steps.cast(m1=site.members[0])
-    join_in_turn(steps, new)
-    update_endpoints(site)
-
-
-def add(site, steps):
-    new = prepare_new_member(site)
-    steps.cast(m4=new)
-    steps.type()
+    join_in_turn(steps, new, example="m4")
     return new
 
 
-@procedure("add-member", when=lambda site: len(site.members) > 1 and site.spare_hosts())
+@procedure("add-member", when=lambda site: site.spare_hosts())
 def add_member(site, steps):
-    add(site, steps)
+    """A single server may stop at two members, so that later procedures meet that size too."""
+    add(site, steps, site.random.choice([1, 2]) if len(site.members) == 1 else 1)
     update_endpoints(site)
 
 
@@ -231,7 +222,7 @@ def undo_addition(site, steps):
     """The member has either joined, or only been announced."""
     if len(site.members) > 1 and site.random.random() < 0.5:
         with Steps(site, "add-member") as addition:
-            new = add(site, addition)
+            (new,) = add(site, addition)
         site.members.remove(new)
     else:
         new = site.new_member()

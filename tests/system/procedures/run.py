@@ -18,18 +18,14 @@ from system.week.systemd_machines import attempt, ssh
 KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3),
          "urls": ("plain", 3)}
 DRAWN = 6
-CHANGE_THE_SIZE = ["grow-single", "add-member", "remove-member"]
-
-
-def growth_of(site):
-    return "grow-single" if len(site.members) == 1 else "add-member"
+CHANGE_THE_SIZE = ["add-member", "remove-member"]
 
 
 def draw(site):
     """A cluster that has begun as a single member soon grows, because few procedures would apply otherwise."""
     for _ in range(DRAWN):
         names = [name for name in sorted(PROCEDURES) if PROCEDURES[name].applies(site)]
-        yield growth_of(site) if len(site.members) < 3 and site.random.random() < 0.5 else site.random.choice(names)
+        yield "add-member" if len(site.members) < 3 and site.random.random() < 0.5 else site.random.choice(names)
 
 
 def each_that_applies(site):
@@ -38,7 +34,7 @@ def each_that_applies(site):
     while left:
         names = [name for name in left if PROCEDURES[name].applies(site)]
         if len(site.members) < 3 and names in ([], ["remove-member"]):
-            yield growth_of(site)
+            yield "add-member"
         elif names:
             left.remove(names[0])
             yield names[0]

@@ -8,6 +8,7 @@ import time
 import urllib.parse
 
 from lib.harness import wait_for
+from lib.procedure import has_worked
 from system.week.systemd_machines import attempt, eventually, on, reboot, sh, ssh, write
 
 ADMIN, MACHINE = "10.0.0.100", "10.0.0.11"
@@ -49,13 +50,6 @@ def succeeds(host, command):
 
 def has_timer(host):
     return succeeds(host, "test -e /etc/copse/backup.conf")
-
-
-def has_worked(done):
-    """`copse status` also exits with 5 if its only complaint is an even number of members. An operator reads that, and goes on."""
-    only_even = (r"\d of \d members up; (?!no leader).*\n\n(.+\n)+(\nfeature level \d+\n)?\n\d members survive no more failures.*\n.*\n"
-                 r"(Commands for this cluster begin with: .*\n)?")
-    return done.returncode == 0 or done.returncode == 5 and re.fullmatch(only_even, done.stdout) is not None
 
 
 class Site:
@@ -103,6 +97,7 @@ class Site:
         return new
 
     def wait_until_up(self, options=""):
+        """Also waits for the end of the problems that --wait tolerates. The client may be of an older version."""
         def all_are_up():
             done = attempt("copse %s status" % options)
             return has_worked(done) and done.stdout.startswith("{0} of {0} ".format(len(self.members)))

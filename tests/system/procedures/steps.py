@@ -7,8 +7,8 @@ import shlex
 from typing import Callable
 
 from lib.harness import wait_for
-from lib.procedure import Manual
-from system.procedures.site import ADMIN, MACHINE, Member, has_timer, has_worked
+from lib.procedure import Manual, has_worked
+from system.procedures.site import ADMIN, MACHINE, Member, has_timer
 from system.week.systemd_machines import attempt, on, ssh
 
 MANUAL = Manual()
@@ -190,7 +190,7 @@ class Steps:
 
         def succeeds():
             tries.append(type_on(host, command))
-            return (tries[-1].returncode == status if status else has_worked(tries[-1])) and re.search(says, tries[-1].stdout)
+            return (tries[-1].returncode == status or status == 0 and has_worked(tries[-1])) and re.search(says, tries[-1].stdout)
 
         what = "%s, %s, step %d, on %s" % (self.page, self.name, number, host)
         try:

@@ -99,7 +99,7 @@ def test_a_rebuild_shows_and_keeps_a_backup_that_is_newer_than_a_member(hosts):
     hosts.type("set-up-plain")
     write_to_all(hosts)
     hosts.must(M1, "systemctl stop copse")
-    wait_for(lambda: hosts.has_worked(COMPUTER, "copse set /later 1"), "no write", pause_s=0.2)
+    wait_for(lambda: hosts.attempt(COMPUTER, "copse set /later 1").returncode == 0, "no write", pause_s=0.2)
     back_up(hosts)
     printed = rebuild(hosts)
     assert is_backup_newer(hosts, printed[M1])
@@ -134,10 +134,10 @@ def test_a_restore_keeps_the_later_backups_and_the_timer(hosts):
 
 
 def test_no_step_takes_a_cluster_without_a_leader_for_a_success(hosts):
-    checks = [(name, after) for name, (_, steps) in hosts.manual.procedures.items() for step in steps
+    checks = [(name, after or "status --wait" in step.text) for name, (_, steps) in hosts.manual.procedures.items() for step in steps
               for after in re.findall(r"`\d of \d members up`( without `no leader`)?", step.text)]
     assert len(checks) > 20
-    assert [name for name, after in checks if not after] == []
+    assert [name for name, needs_leader in checks if not needs_leader] == []
 
 
 def main():

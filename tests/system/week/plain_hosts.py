@@ -6,7 +6,7 @@ from subprocess import CompletedProcess
 
 from lib.harness import wait_for
 from lib.lan import Lan
-from lib.procedure import Block, Manual
+from lib.procedure import Block, Manual, has_worked
 
 HOSTS = M1, M2, M3 = "10.0.0.1", "10.0.0.2", "10.0.0.3"
 COMPUTER = "your computer"
@@ -26,6 +26,12 @@ STAND_INS = {"/var/backups": "/var/lib/backups", "systemctl start copse-backup":
              "scp -p 10.0.0.1:root.password .": "ssh -n 10.0.0.1 cat /var/lib/root.password >root.password"}
 
 
+def with_stand_ins(command: str) -> str:
+    for text, stand_in in STAND_INS.items():
+        command = command.replace(text, stand_in)
+    return command
+
+
 def recast(command: str, example: str, host: str) -> str:
     """Gives a command for the member at one address to another member. A list of members stays."""
     return re.sub(r"\S+", lambda word: word[0] if "," in word[0] else
@@ -42,7 +48,7 @@ class PlainHosts:
 
     def must(self, host: str, command: str) -> str:
         done = self.attempt(host, command)
-        assert done.returncode == 0, done
+        assert has_worked(done), done
         return done.stdout
 
     def commands(self, block: Block) -> list[tuple[str, str]]:
@@ -50,17 +56,10 @@ class PlainHosts:
         assert set(block.conditions) <= TRUE | FALSE, block
         if FALSE & set(block.conditions):
             return []
-        command = block.command.replace("https:", "http:")
-        for text, stand_in in STAND_INS.items():
-            command = command.replace(text, stand_in)
+        command = with_stand_ins(block.command.replace("https:", "http:"))
         if "for each member" in block.conditions:
             return [(COMPUTER, recast(command, M1, host)) for host in HOSTS]
         return [(host, recast(command, M1, host) if block.hosts == "each member" else command) for host in NAMED[block.hosts]]
-
-    def has_worked(self, host: str, command: str) -> bool:
-        """An even number of members, or a busy machine, gives `copse status` the exit status 5 too."""
-        done = self.attempt(host, command)
-        return done.returncode == 0 or re.match(r"(\d) of \1 members up; (?!no leader)", done.stdout) is not None
 
     def type(self, name: str, numbers: Iterable[int] = (), m2: str = M2) -> dict[str, str]:
         """Types these steps, or all. Returns what each host has printed last. `m2` plays the member of that name."""
@@ -70,8 +69,9 @@ class PlainHosts:
                 for turn in self.commands(block):
                     host, command = (recast(text, M2, m2) for text in turn)
                     if block.waits:
-                        wait_for(lambda h=host, c=command: self.has_worked(h, c), command, pause_s=0.2)
+                        wait_for(lambda h=host, c=command: has_worked(self.attempt(h, c)), command, pause_s=0.2)
                     else:
                         printed[host] = self.must(host, command)
-                        assert recast(block.says, M2, m2) in printed[host], (block, printed[host])
+                        says = recast(block.says, M2, m2).replace("2 of 2", "{0} of {0}".format(HOSTS.index(m2) + 1))
+                        assert says in printed[host], (block, printed[host])
         return printed
