@@ -132,9 +132,9 @@ def move(server, url, *flags):
     server.start(*flags)
 
 
-def move_with_name(server, names, name):
+def move_with_name(server, names, name, *flags):
     names.addresses[name] = "127.0.0.2"
-    move(server, server.url.replace("127.0.0.1", "127.0.0.2"))
+    move(server, server.url.replace("127.0.0.1", "127.0.0.2"), *flags)
 
 
 def publish(names, domain, server):
@@ -347,23 +347,22 @@ def test_new_records_need_tls_and_a_certificate_for_the_domain(names, world):
     assert strangers[0].accepted == 0 and strangers[1].accepted > 0 and requests == []
 
 
-def test_https_is_not_left_after_a_reconnect(_, world):
-    """The server comes back with a further URL without TLS. Later, a server with an unknown CA has its address."""
-    flags, server, requests = world.certificates(), world.enter_context(Member()), []
+def test_https_is_not_left_after_a_reconnect(names, world):
+    """The server comes back elsewhere, with a further URL without TLS. Later, a server with an unknown CA has its first address."""
+    flags, server, requests = world.certificates("https.test", "127.0.0.2"), world.enter_context(Member()), []
     plain = world.enter_context(Mock(requests.append))
     shutil.copy(world.home / "ca.pem", world.home / "trusted.pem")
     world.restart_with_tls(server, flags)
-    world.start(server, "--ca-file", "trusted.pem", "--endpoints", server.url)
+    world.start(server, "--ca-file", "trusted.pem", "--endpoints", "https://https.test:%d" % server.port)
+    move_with_name(server, names, "https.test", *flags, "--advertise-client-urls", "%s,https://127.0.0.2:%d" % (plain.url, server.port))
+    world.check(server)
     server.stop()
-    for name in WATCHES:  # the second list is that of a search or a look
-        world.commands[name].says("/v2/members", 2)
-    world.check(server.start(*flags, "--advertise-client-urls", plain.url + "," + server.url))
-    server.stop()
-    world.enter_context(Mock(requests.append, port=server.port, tls=world.certificates()[1::2]))
-    for name in "pull", "register", *WATCHES:
-        command = world.commands[name]
-        command.says("/v2/members", command.text().count("/v2/members") + 2)
-    assert plain.accepted == 0 and requests == []
+    del names.addresses["https.test"]
+    stranger = world.enter_context(Mock(requests.append, port=server.port, tls=world.certificates("https.test")[1::2]))
+    searches = {name: world.commands[name].text().count("GET https://https.test") for name in ("pull", "register", *WATCHES)}
+    for name, count in searches.items():
+        world.commands[name].says("GET https://https.test", count + 2)
+    assert plain.accepted == 0 and stranger.accepted > 0 and requests == []
 
 
 def test_a_resolver_thread_takes_no_signal(names, world):
