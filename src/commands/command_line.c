@@ -151,6 +151,7 @@ struct reading {
     const struct opt_def *globals;
     size_t count;
     size_t joined_words;
+    const char *without; /* an option of the command that is not accepted; or NULL */
 };
 
 /* etcd's client passes over a global option that follows the arguments, unless the command counts
@@ -177,17 +178,28 @@ static void drop_late_globals(const struct ctl_command *c, struct opts *o)
     }
 }
 
+/* O has some of the options of C. Gives it all of them, in the order of the table. */
+static void use_table_of(const struct ctl_command *c, struct opts *o)
+{
+    const struct opts parsed = *o;
+
+    o->defs = c->defs;
+    o->count = c->defs_count;
+    for (size_t i = 0; i < c->defs_count; i++)
+        o->values[i] = *opts_get(&parsed, c->defs[i].name);
+}
+
 static bool read_with(struct session *s, const struct ctl_command *c, struct reading reading,
                       char **words, size_t count, struct opts *o, struct buf *why)
 {
     struct opt_def defs[OPTS_MAX];
-    size_t known = c->defs_count + reading.count;
+    size_t own = commands_own_options(c, session_is_etcdctl(s), reading.without, defs);
+    size_t known = own + reading.count;
 
     CP_ASSERT(known <= OPTS_MAX);
-    for (size_t i = 0; i < known; i++)
-        defs[i] = i < c->defs_count ? c->defs[i] : reading.globals[i - c->defs_count];
+    memcpy(defs + own, reading.globals, reading.count * sizeof(*defs));
 
-    struct opts_joins joins = {c->defs_count, reading.joined_words};
+    struct opts_joins joins = {own, reading.joined_words};
     int rc =
         opts_parse_joined(o, defs, known, OPTS_ANYWHERE, syntax_of(s), joins, words, count, why);
 
@@ -205,65 +217,50 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
             buf_printf(why, "%.*s is no option of this command", opts_shown_bytes(stray), stray);
         add_advice(s, o, stray, asks_a_server(s, words, count), why);
     } else {
-        take_globals(s, o, c->defs_count);
+        take_globals(s, o, own);
     }
-    o->defs = c->defs;
-    o->count = c->defs_count;
+    o->count = own;
+    use_table_of(c, o);
     return rc == 0 && stray == NULL;
 }
 
 static bool read_first_valid(struct session *s, const struct ctl_command *c, size_t joined_words,
-                             char **words, size_t count, struct opts *o, struct buf *why)
+                             const char *without, char **words, size_t count, struct opts *o,
+                             struct buf *why)
 {
-    if (c->last_option_yields) {
-        struct ctl_command without = *c;
-
-        without.defs_count--;
-        without.last_option_yields = false;
-        if (read_first_valid(s, &without, joined_words, words, count, o, why))
-            return true;
-        opts_fini(o);
-        buf_clear(why);
-    }
-
     /* The first valid reading counts. So `set KEY -o` and `set -o json KEY -u` have a value. */
     const struct reading readings[] = {
-        {commands_options, 0, joined_words},
-        {commands_option_named_by("--output"), 1, joined_words},
-        {commands_options, commands_options_count, joined_words},
+        {commands_options, 0, joined_words, without},
+        {commands_option_named_by("--output"), 1, joined_words, without},
+        {commands_options, commands_options_count, joined_words, without},
     };
 
-    for (size_t i = 0; !read_with(s, c, readings[i], words, count, o, why); i++) {
-        if (session_is_etcdctl(s) || i + 1 == CP_COUNT(readings))
-            return false;
+    for (size_t i = 0; i < (session_is_etcdctl(s) ? 1 : CP_COUNT(readings)); i++) {
         opts_fini(o);
         buf_clear(why);
+        if (read_with(s, c, readings[i], words, count, o, why))
+            return true;
     }
-    return true;
+    return false;
 }
 
 bool command_line_read(struct session *s, const struct ctl_command *c, char **words, size_t count,
                        struct opts *o, struct buf *why)
 {
-    if (session_is_etcdctl(s)) {
-        struct ctl_command without = *c;
-
-        without.defs_count -= c->copse_only_defs;
-        return read_first_valid(s, &without, 0, words, count, o, why);
-    }
-
     size_t most = 0;
 
-    for (size_t i = 0; i < count; i++)
+    *o = (struct opts){0};
+    for (size_t i = 0; !session_is_etcdctl(s) && i < count; i++)
         most += opts_can_split(c->defs, c->defs_count, words[i]);
     /* As few words as possible are split, because one such as -rf may be a value. */
-    for (size_t joined = 0; !read_first_valid(s, c, joined, words, count, o, why); joined++) {
-        if (joined == most)
-            return false;
-        opts_fini(o);
-        buf_clear(why);
+    for (size_t joined = 0; joined <= most; joined++) {
+        if (c->yielding_option != NULL &&
+            read_first_valid(s, c, joined, c->yielding_option, words, count, o, why))
+            return true;
+        if (read_first_valid(s, c, joined, NULL, words, count, o, why))
+            return true;
     }
-    return true;
+    return false;
 }
 
 /* ---- what a command would drop ---- */

@@ -135,6 +135,21 @@ const struct ctl_command *commands_find(const struct ctl_command *group, const c
     }
 }
 
+size_t commands_own_options(const struct ctl_command *c, bool is_etcdctl, const char *without,
+                            struct opt_def defs[OPTS_MAX])
+{
+    const char *hidden = is_etcdctl ? c->copse_only_option : NULL;
+    size_t count = 0;
+
+    CP_ASSERT(c->defs_count <= OPTS_MAX);
+    for (size_t i = 0; i < c->defs_count; i++) {
+        if ((hidden == NULL || strcmp(c->defs[i].name, hidden) != 0) &&
+            (without == NULL || strcmp(c->defs[i].name, without) != 0))
+            defs[count++] = c->defs[i];
+    }
+    return count;
+}
+
 const char *commands_heading(const struct ctl_command *c)
 {
     for (size_t i = 0; i < CP_COUNT(features); i++) {

@@ -20,3 +20,7 @@ const struct opt_def *commands_option_named_by(const char *word);
 /* Returns the group under which the help of C shows DEF, or NULL if it has none. */
 const struct option_group *commands_option_group(const struct ctl_command *c,
                                                  const struct opt_def *def);
+/* Stores in DEFS the options that C has under the program's name, except the one named WITHOUT,
+ * which may be NULL. Returns their number. */
+size_t commands_own_options(const struct ctl_command *c, bool is_etcdctl, const char *without,
+                            struct opt_def defs[OPTS_MAX]);

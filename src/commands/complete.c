@@ -74,8 +74,7 @@ static void enter_command(struct line *l, const char *name)
     if (l->wants_topic || l->wants_command)
         return;
     if (c != NULL) {
-        add_options(l, c->defs,
-                    c->defs_count - (voice_get() == VOICE_ETCD ? c->copse_only_defs : 0));
+        l->options_count = commands_own_options(c, voice_get() == VOICE_ETCD, NULL, l->options);
         l->arguments = span_of(c->arguments);
     } else if (strcmp(name, "serve") == 0) {
         for (size_t i = 0; l->next_flag(&i, &flag, &value, &text);)

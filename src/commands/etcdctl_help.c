@@ -158,10 +158,10 @@ struct ctl_command etcdctl_help_command(const struct ctl_command *group,
             copy.examples[0] = NULL;
         }
     }
-    for (size_t i = 0; i < c->defs_count; i++)
-        defs[i] = reword_option(group, c, c->defs[i]);
     copy.defs = defs;
-    copy.defs_count -= c->copse_only_defs;
+    copy.defs_count = commands_own_options(c, true, NULL, defs);
+    for (size_t i = 0; i < copy.defs_count; i++)
+        defs[i] = reword_option(group, c, defs[i]);
     return copy;
 }
 

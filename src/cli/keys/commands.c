@@ -128,7 +128,7 @@ const struct ctl_command keys_commands[] = {
      "Lists a directory, by default /, and its entries, the largest first.\n"
      "   Each figure covers all keys below, also hidden ones, but not their key history.",
      .takes = 1, .surplus = SURPLUS_REFUSED, .run = du_run, .examples = {"du", "du /app | head"}},
-    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), .copse_only_defs = 1,
+    {"rm", "remove a key or a directory", "<key>", DEFS(rm_defs), .copse_only_option = "force",
      CHANGES_KEY(.action = "delete"), .prints_event = true,
      .examples = {"rm /motd", "rm -rf /sessions/42"}},
     {"mk", "create a key, and fail if it exists", "<key> <value>",
@@ -137,7 +137,7 @@ const struct ctl_command keys_commands[] = {
     {"update", "change a key, and fail if it does not exist", "<key> <value>",
      "Without <value>, reads the value from standard input. Without --ttl, the key no\n"
      "   longer expires.",
-     DEFS(update_defs), SETS_VALUE("update"), .last_option_yields = true,
+     DEFS(update_defs), SETS_VALUE("update"), .yielding_option = "refresh",
      .examples = {"update /motd goodbye", "update --refresh --ttl 10m /up/web1"}},
     {"incr", "add a whole number, by default 1, to the value of a key", "<key> [number]",
      "Prints the sum. A key that does not exist counts as 0.", DEFS(incr_defs), .takes = 2,

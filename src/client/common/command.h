@@ -28,10 +28,10 @@ struct ctl_command {
     const char *description;
     const struct opt_def *defs;
     size_t defs_count;
-    size_t copse_only_defs; /* so many of the last `defs` do not exist under the name etcdctl */
-    /* The last of `defs` counts only in words that are wrong without it, because scripts that are
-     * older than the option may use its name as a value. */
-    bool last_option_yields;
+    const char *copse_only_option; /* it does not exist under the name etcdctl; or NULL */
+    /* This option counts only in words that are wrong without it, because scripts that are older
+     * than the option may use its name as a value. Or NULL. */
+    const char *yielding_option;
     size_t takes; /* arguments; where there are more, none may begin with a dash */
     enum surplus surplus;
     bool prints_event; /* in the format of --output, so an unknown format is refused */

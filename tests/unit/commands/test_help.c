@@ -83,10 +83,12 @@ TEST(of_group)
     buf_fini(&text);
 }
 
-/* Every row can run and says what it is for; no option is named twice. */
+/* Every row can run and says what it is for; no option is named twice, and the special ones exist.
+ */
 static void check_rows(const struct ctl_command *group)
 {
     const struct ctl_command *c;
+    struct opt_def defs[OPTS_MAX];
 
     for (size_t i = 0; (c = commands_at(group, i)) != NULL; i++) {
         ck_assert_msg((c->run != NULL) != (c->subs != NULL), "%s", c->name);
@@ -96,6 +98,9 @@ static void check_rows(const struct ctl_command *group)
             for (size_t b = 0; b < a; b++)
                 ck_assert_str_ne(c->defs[a].name, c->defs[b].name);
         }
+        ck_assert_uint_eq(commands_own_options(c, true, c->yielding_option, defs),
+                          c->defs_count - (c->copse_only_option != NULL) -
+                              (c->yielding_option != NULL));
         if (c->subs != NULL)
             check_rows(c);
     }
