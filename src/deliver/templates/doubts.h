@@ -7,7 +7,7 @@
 
 /* Secrets that are still encrypted after --decrypt has run, or because it is missing. */
 void doubts_of_ciphertext(const struct recipe *recipe, struct document *d);
-/* Strings such as "no", which a template or --render takes as true. */
+/* Strings such as "no" and "yes", which a template or --render does not get as booleans. */
 void doubts_of_truth(const struct recipe *recipe, struct document *d);
 /* Strings such as "{{ base }}/conf", which Ansible would render. */
 void doubts_of_references(const struct recipe *recipe, struct document *d);

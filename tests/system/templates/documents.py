@@ -282,6 +282,16 @@ def test_warnings_go_to_a_terminal_or_once_to_the_log(r):
         assert pull.text().count("Warning") == 1
 
 
+def test_yes_and_on_get_a_warning_and_stay_strings(r):
+    r.store({"a.yaml": "a: yes\nb: On\nc: 'yes'\nd: true\non: only", "a.env": "A=on\nB='on'"})
+    advice = 'is a string, which does not equal true; write "%s" in quotes if the template prints it, or true if it tests it'
+    words = "--render", "cat", "--typed"
+    r.warns(["@/a.yaml:1: yes " + advice % "yes", "@/a.yaml:2: on " + advice % "on"], *words, "@/a.yaml")
+    r.warns(["@/a.env:1: on is a string"], *words, "@/a.env")
+    r.warns([], *JSON, "@/a.yaml")
+    assert json.loads(r.printed(*words, "@/a.yaml")) == {"a": "yes", "b": "On", "c": "yes", "d": True, "on": "only"}
+
+
 def test_errors_and_reports_show_no_password(r):
     r.store({"a.yaml": "password: !sesame"})
     said = r.fails(1, "needs quotes", "--typed", "--format", "json", "--report", "@/report", "@/a.yaml")
