@@ -1,8 +1,9 @@
 /* Renders all Jinja templates of a round in one python3, with the script jinja.py.
  *
- * The script reads the mark of named_files.h and the paths, each with a NUL after it, and then the
- * values as JSON. It prints the line "ready" if that Python has Jinja2. For each template it then
- * prints the line "bytes N" and the output, or "failed LINE REMARK", after which it ends. */
+ * The script reads the mark of named_files.h, the hint for includes and the paths, each with a NUL
+ * after it, and then the values as JSON. It prints the line "ready" if that Python has Jinja2. For
+ * each template it then prints the line "bytes N" and the output, or "failed LINE REMARK", after
+ * which it ends. */
 #pragma once
 
 #include "client/program/shell.h"
@@ -17,9 +18,11 @@ struct jinja {
 
 /* Tries `*python` unless it is empty, and then each python3 of PATH. The one that has Jinja2 is
  * left in `*python`; returns false if there is none. `command` has the directory and the limits.
- * `values` must be valid for nested_json_write. */
+ * `include_hint` ends the error if an included file is not found. `values` must be valid for
+ * nested_json_write. */
 bool jinja_run(struct jinja *j, struct buf *python, struct shell_command command, const char *mark,
-               struct span paths, const struct document_node *values) CP_MUST_CHECK;
+               const char *include_hint, struct span paths,
+               const struct document_node *values) CP_MUST_CHECK;
 /* Takes the output of the next template, which borrows from `j`. If there is none, it returns false
  * and sets `*line` to that of the mistake, or 0. `j->failure` then says how python3 has ended,
  * and names an included file that has the mistake. */

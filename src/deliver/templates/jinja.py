@@ -21,6 +21,7 @@ FORK_MIN_TEMPLATES = 16  # with fewer, a second process saves no time
 HEADER = "#jinja2:"
 HEADER_SWITCH = r"(trim_blocks|lstrip_blocks|keep_trailing_newline)\s*:\s*['\"]?([Tt]rue|[Ff]alse)['\"]?"
 HEADER_TEXT = r"((?:block|variable|comment)_(?:start|end)_string|line_(?:statement|comment)_prefix|newline_sequence)\s*:\s*('.+?'|\".+?\")"
+MISSING_MARK = str(int.from_bytes(os.urandom(12), "big"))  # digits, which filters such as upper and urlencode leave alone
 NUMBER_FILTERS = {"abs", "attr", "d", "default", "filesizeformat", "float", "int", "pprint", "round", "tojson"}
 READING_METHODS = {"copy", "count", "get", "index", "items", "keys", "values"}
 OF_ANSIBLE = re.compile(r"ansible\.[\w.]+|basename|bool|combine|comment|dict2items|difference|dirname|flatten|from_yaml|to_(nice_)?(json|yaml)"
@@ -111,6 +112,8 @@ def write_json(value: Any, **options: Any) -> str:
     mark = os.urandom(16).hex()
 
     def marked(item: Any) -> Any:
+        if isinstance(item, (Function, jinja2.Undefined)):
+            refuse_missing(repr(item))
         if isinstance(item, dict):
             return {name.text if isinstance(name, Written) else name: marked(each) for name, each in item.items()}
         if isinstance(item, (list, tuple)):
@@ -149,9 +152,56 @@ def is_in(value: Any, seq: Any) -> bool:
     return (as_text(value) if isinstance(seq, str) else find_name(seq, value)) in seq
 
 
+mistakes: List[str] = []  # the error of each missing value that has become text
+
+
+def mark_missing(missing: Any) -> str:
+    """Returns the text of a missing value. A template may test it, as in `env|lower == "prod"`, but must not print it."""
+    try:
+        missing()
+    except jinja2.UndefinedError as error:
+        mistake = str(error)
+    if mistake not in mistakes:
+        mistakes.append(mistake)
+    return "<Undefined {}{:06}>".format(MISSING_MARK, mistakes.index(mistake))
+
+
+def refuse_missing(value: Any) -> Any:
+    """Returns the value, unless its text has a result of mark_missing."""
+    found = re.search(MISSING_MARK + r"(\d{6})", str(value))
+    if found:
+        raise jinja2.UndefinedError(mistakes[int(found[1])])
+    return value
+
+
+setattr(jinja2.Undefined, "__repr__", mark_missing)  # a list or a map prints its items with repr
+
+
+class Function:
+    """A global function whose name is also a usual one for a value. A template that does not call it means that missing value.
+    Unlike an undefined value, it can be compared, because templates rely on `env == "prod"` being false."""
+
+    def __init__(self, name: str, function: Callable[..., Any]) -> None:
+        self.missing, self.function = jinja2.StrictUndefined(name=name), function
+
+    def __call__(*words: Any, **named: Any) -> Any:
+        return words[0].function(*words[1:], **named)
+
+    def __repr__(self) -> str:
+        return repr(self.missing)
+
+
+def as_value(value: Any) -> Any:
+    return value.missing if isinstance(value, Function) else value
+
+
+def taking_value(function: Callable[..., Any]) -> Callable[..., Any]:
+    """Makes a filter or test for which a Function is undefined."""
+    return lambda value, *args, **named: function(as_value(value), *args, **named)
+
+
 class Method(jinja2.StrictUndefined):
     """A method, such as a.items. It is undefined, unless it is called."""
-    __repr__ = jinja2.StrictUndefined.__str__  # it fails inside a list too
 
     def __init__(self, method: Any) -> None:
         super().__init__("there is no key {0!r}; to call the method, write {0}()".format(method.__name__))
@@ -226,16 +276,16 @@ class Environment(jinja2.Environment):
 
     def file(self, *names: Any, caller: Callable[[], str]) -> str:
         """Returns the list that named_files.h describes, which begins as jq would print it."""
-        texts = [str(name) for name in names]  # an undefined name fails here
+        texts = [refuse_missing(str(name)) for name in names]  # an undefined name fails here
         if any(isinstance(name, bool) or not isinstance(name, (str, int, float)) for name in names):
             raise TypeError("the name of a file must be text or a number")
         return "[\n  " + json.dumps([self.file_mark, *texts, caller()], ensure_ascii=False)[1:] + "\n"
 
     def getattr(self, obj: Any, attribute: str) -> Any:
-        return guard(super().getattr(obj, attribute))
+        return obj.missing if isinstance(obj, Function) else guard(super().getattr(obj, attribute))
 
     def getitem(self, obj: Any, argument: Any) -> Any:
-        return guard(super().getitem(obj, find_name(obj, argument)))
+        return obj.missing if isinstance(obj, Function) else guard(super().getitem(obj, find_name(obj, argument)))
 
 
 def env(varname: str = "", default: Any = None, name: str = "") -> Any:
@@ -260,14 +310,14 @@ def from_json(text: str) -> Any:
 
 
 def b64decode(text: str) -> str:
-    text = re.sub(r"^\ufeff|[\r\n]", "", text)
+    text = re.sub(r"^\ufeff|[ \t\r\n]", "", text)
     if len(text) % 4 or not re.fullmatch(r"[A-Za-z0-9+/]*={0,2}", text):  # Python would skip other characters
         raise ValueError
     return binascii.a2b_base64(text).decode()
 
 
 def b64encode(text: str) -> str:
-    return binascii.b2a_base64(text.encode(), newline=False).decode()
+    return binascii.b2a_base64(refuse_missing(text).encode(), newline=False).decode()
 
 
 def converting(convert: Callable[[str], Any], form: str) -> Callable[[Any], Any]:
@@ -328,6 +378,9 @@ def make_environment(**settings: Any) -> Any:
         extensions=["jinja2.ext.i18n", "jinja2.ext.do", "jinja2.ext.loopcontrols"], **settings)
     environment.settings = settings
     environment.globals["env"] = env
+    environment.globals.update({name: Function(name, each) for name, each in environment.globals.items() if name in ("env", "namespace", "range")})
+    environment.filters.update({name: taking_value(environment.filters[name]) for name in ("d", "default")})
+    environment.tests.update({name: taking_value(environment.tests[name]) for name in ("defined", "undefined")})
     environment.filters.update(env=env, docker_link=docker_link, from_json=converting(from_json, "JSON"),
                                b64decode=converting(b64decode, "base64"), b64encode=converting(b64encode, "text"))
     environment.filters.update({name: taking_text(each) for name, each in environment.filters.items() if name not in NUMBER_FILTERS})
@@ -338,7 +391,7 @@ def make_environment(**settings: Any) -> Any:
     return environment
 
 
-def explain(error: Exception, name: str) -> str:
+def explain(error: Exception, name: str, include_hint: str) -> str:
     """Prints the error with the file that has it. Returns the line of the template `name` that has led there, and a remark.
     The remark goes into reports, so it shows no value."""
     frames = [(frame[0], frame[1]) for frame in traceback.extract_tb(error.__traceback__)]
@@ -354,6 +407,8 @@ def explain(error: Exception, name: str) -> str:
     if missing and OF_ANSIBLE.fullmatch(missing[2]):
         remark += "; the {} {} is Ansible's, ".format(*missing.groups())
         remark += "but a key named *.yaml is parsed already" if missing[2] == "from_yaml" else "and doc/from-confd.md says what to write instead"
+    if isinstance(error, jinja2.TemplateNotFound) and not reason.startswith("/"):
+        remark += include_hint
     print("{}: {}: {}".format(place, type(error).__name__, reason), file=sys.stderr, flush=True)
     return "{} {}".format([line for file, line in places if file == name][-1], remark)
 
@@ -363,14 +418,22 @@ def send(data: bytes) -> None:
     sys.stdout.buffer.flush()
 
 
-def render(path: str, values: Any) -> Any:
+def render_with(environment: Any, path: str, values: Any) -> Any:
     os.environ["COPSE_TEMPLATE"] = path
-    output = make_environment().get_template(path).render(values).encode()
+    output = environment.get_template(path).render(values)
     while changed:  # the next template must not see that
         part, before = changed.popitem()[1]
         part.clear()
         (part.update if isinstance(part, dict) else part.extend)(before)
     return output
+
+
+def render(path: str, values: Any) -> Any:
+    output = render_with(make_environment(), path, values)
+    if mistakes and MISSING_MARK in output:
+        render_with(make_environment(finalize=refuse_missing), path, values)  # fails in the line that prints the value
+        refuse_missing(output)
+    return output.encode()
 
 
 def render_ahead(paths: List[str], values: Any) -> Generator[Any, None, None]:
@@ -398,7 +461,7 @@ def render_ahead(paths: List[str], values: Any) -> Generator[Any, None, None]:
 
 
 def main() -> int:
-    mark, *names, text = sys.stdin.buffer.read().split(b"\0")
+    mark, include_hint, *names, text = sys.stdin.buffer.read().split(b"\0")
     Environment.file_mark = mark.decode()
     paths = list(map(os.fsdecode, names))
     make_environment()  # a Jinja2 that is too old fails here
@@ -411,7 +474,7 @@ def main() -> int:
             try:
                 output = render(path, values) if output is None else output
             except Exception as error:
-                send(b"failed " + os.fsencode(explain(error, os.path.normpath(path))))
+                send(b"failed " + os.fsencode(explain(error, os.path.normpath(path), include_hint.decode())))
                 return 1
             send(b"bytes %d\n" % len(output) + output)
     return 0

@@ -47,6 +47,17 @@ static bool has_word(struct span program, struct span word)
     return false;
 }
 
+bool jq_has_import(struct span program)
+{
+    while (program.len > 0) {
+        struct span line = span_trim_space(span_cut(&program, '\n'));
+
+        if (line.len > 0 && line.ptr[0] != '#')
+            return span_starts(line, SPAN("include ")) || span_starts(line, SPAN("import "));
+    }
+    return false;
+}
+
 bool jq_gets_file(struct span program)
 {
     return has_word(program, SPAN("$file")) && !has_word(program, SPAN("$ARGS"));

@@ -6,6 +6,8 @@
 /* Whether there is more than comments, imports and definitions. If not, jq 1.6 prints its whole
  * input. */
 bool jq_has_expression(struct span program);
+/* Whether the program begins with `include` or `import`, after any comments. */
+bool jq_has_import(struct span program);
 /* Whether to define $file; see named_files.h. The variable also shows in $ARGS, so it would change
  * the output of a program that reads $ARGS. */
 bool jq_gets_file(struct span program);

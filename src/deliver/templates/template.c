@@ -19,6 +19,9 @@
 #include <unistd.h>
 
 #define SUFFIX_BYTES 3
+#define INCLUDE_HINT                                                                               \
+    "; a single template cannot include its neighbours; for that, give a directory of templates "  \
+    "to "
 
 static const struct engine {
     const char *suffix;
@@ -152,6 +155,15 @@ static struct shell_command prepare_command(struct job *job, const char *purpose
     };
 }
 
+/* Follows the error of an include that is not found. Empty for a directory of templates. */
+static const char *include_hint(const struct job *job)
+{
+    if (job->top->kind == DOCUMENT_MAP)
+        return "";
+    return job->in->recipe->local_template != NULL ? INCLUDE_HINT "--local-template"
+                                                   : INCLUDE_HINT "--template";
+}
+
 /* Completes the error of a program that has failed. */
 static enum exit_status explain_failure(struct job *job, struct err *e)
 {
@@ -235,8 +247,13 @@ static enum exit_status run_program(struct job *job, const struct engine *engine
     if (rc == ERR_USAGE && render == NULL && engine == JQ && jq_misses_file(template))
         err_add(e, "; copse does not define $file for a template that contains $ARGS, even in a "
                    "comment or string");
-    if (rc != 0)
-        return explain_failure(job, e);
+    if (rc != 0) {
+        enum exit_status failure = explain_failure(job, e);
+
+        if (rc == ERR_USAGE && render == NULL && engine == JQ && jq_has_import(template))
+            err_add(e, include_hint(job));
+        return failure;
+    }
 
     struct span text = buf_as_span(output);
     enum exit_status status = check_output(job, command.purpose, text, e);
@@ -440,8 +457,9 @@ static void run_jinja(struct job *job)
 
     list_jinja_paths(job, job->top, &paths);
     job->has_jinja =
-        paths.len > 0 && jinja_run(&job->jinja, job->in->python, prepare_command(job, "Jinja"),
-                                   job->mark, buf_as_span(&paths), job->in->values->nodes);
+        paths.len > 0 &&
+        jinja_run(&job->jinja, job->in->python, prepare_command(job, "Jinja"), job->mark,
+                  include_hint(job), buf_as_span(&paths), job->in->values->nodes);
     /* Prepare the error now, in case a template has failed: the next program resets last_line. */
     (void)explain_failure(job, &job->jinja.failure);
     buf_fini(&paths);

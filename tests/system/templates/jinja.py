@@ -83,6 +83,38 @@ def test_a_method_that_is_not_called_is_undefined(r):
     assert rendered(r, "u: {name: ann}\nw: {keys: [1]}", wanted) == wanted
 
 
+def test_a_missing_value_may_have_the_name_of_a_function(r):
+    needs_jinja()
+    uses = {
+        "{{ NAME|default('a') }} {{ NAME|d(default_value='b') }} {{ NAME is defined }} {{ NAME is undefined }}": "a b False True",
+        "{{ [NAME]|select('defined')|list }} {{ NAME.function|default(1) }} {{ NAME['start']|default(2) }}": "[] 1 2",
+        "{{ NAME == 'a' }} {{ NAME != 'a' }} {{ NAME in ['a'] }} {{ NAME in m }} {{ m.get(NAME, 2) }}": "False True False False 2",
+        "{{ NAME|lower == 'a' }} {{ m[NAME]|default(3) }} {% include NAME ~ '.conf' ignore missing %}": "False 3 ",
+        "{% set unused %}{{ NAME }}{% endset %}-": "-", "{% set NAME = 'own' %}{{ NAME }}": "own",
+    }
+    wanted = {text.replace("NAME", name): output for text, output in uses.items() for name in ("env", "range", "namespace")}
+    wanted["{% set n = namespace(self=0) %}{% for i in range(4) %}{% set n.self = n.self + i %}{% endfor %}{{ n.self }}"] = "6"
+    wanted["{{ [nope, 1]|select('defined')|list }} {{ '?' in [nope]|string }} Undefined"] = "[1] False Undefined"
+    assert rendered(r, "m: {a: 1}", wanted) == wanted
+    r.store({"t": None})
+    wanted = {"{{ env }} {{ range|default(0) }} {{ namespace is defined }}": "prod 5 True"}
+    assert rendered(r, "{env: prod, range: 5, namespace: web}", wanted) == wanted
+
+
+def test_a_missing_value_is_never_printed(r):
+    needs_jinja()
+    for text, message in [
+        ("{{ env }}", "'env' is undefined"), ("{{ 'app-' ~ namespace|upper }}", "'namespace' is undefined"),
+        ("{{ {'a': [range]} }}", "'range' is undefined"), ("{{ env.name }}", "'env' is undefined"),
+        ("{{ ('%s' % env)|b64encode }}", "'env' is undefined"), ("{% call file(env ~ '.conf') %}x{% endcall %}", "'env' is undefined"),
+        ("{{ [1, nope, 3] }}", "'nope' is undefined"), ("{{ {'a': nope}|pprint }}", "'nope' is undefined"),
+        ("{{ nodes|map(attribute='port')|list }}", "no attribute 'port'"), ("{{ [1 if not nodes] }}", "no else section"),
+        ("{{ {'a': env}|tojson }}", "'env' is undefined"),
+    ]:
+        r.store({"a.yaml": "nodes: [{port: 1}, {}]", "t/a.j2": "#jinja2: trim_blocks: True\n{{ env|lower == 'a' }}\n" + text + "\nend"})
+        assert "@/t/a.j2:3: " in r.fails(6, message, *TEMPLATES)
+
+
 def test_a_number_finds_its_name_in_a_map(r):
     needs_jinja()
     wanted = {
@@ -156,7 +188,7 @@ def test_the_error_names_what_replaces_from_yaml(r):
 
 def test_filters_read_json_and_base64(r):
     needs_jinja()
-    values = {"web": '\ufeff{"v": 1.10, "items": {"443": "\\ud83d\\ude00"}}\r\n', "lines": "w6kg\r\nYQ==\n", "pin": 1234, "on": True}
+    values = {"web": '\ufeff{"v": 1.10, "items": {"443": "\\ud83d\\ude00"}}\r\n', "lines": " w6 k\tg\r\nYQ= =\n", "pin": 1234, "on": True}
     wanted = {
         "{% set w = web|from_json %}{{ w.v }} {{ w.v * 2 }} {{ w.items[443] }} {{ w.v|b64encode }}": "1.10 2.2 \U0001f600 MS4xMA==",
         "{{ [pin, on, none, '[]']|map('from_json')|list }}": "[1234, True, None, []]",
