@@ -226,7 +226,8 @@ static bool read_entry(struct reader *r, const struct level *dir, const char *en
         .parent = dir, .path = join(d, dir->path, entry), .real = join(d, dir->real, entry)};
     struct span name = span_from(span_of(level.path), strlen(level.path) - strlen(entry));
 
-    if (!is_tracked(r, &level) || exclude_has(&r->source->exclude, place_of(r, &level)))
+    if (!is_tracked(r, &level) || exclude_has(&r->source->exclude, place_of(r, &level)) ||
+        (r->source->skips != NULL && r->source->skips(level.path)))
         return true;
     note_ignored(r, &level);
     d->place.origin = span_of(level.path);

@@ -9,6 +9,7 @@ struct read_path {
     const char *format; /* the value of --format, or NULL */
     const char *key;    /* its suffix says whether one value is a document */
     struct exclude exclude;
+    bool (*skips)(const char *path); /* leaves out more entries of a directory; or NULL */
     /* The default is all files, with a warning of ignored ones; --git=false says that all are
      * meant. */
     enum { READ_PATH_DEFAULT, READ_PATH_ALL, READ_PATH_TRACKED } selection;

@@ -37,6 +37,7 @@ static void add_nodes(struct content *out, const struct document_node *node, str
     *out = (struct content){.key = {text_store_add(keys, buf_as_span(key), SPAN("")), bytes},
                             .value = node->text,
                             .is_dir = node->kind == DOCUMENT_MAP,
+                            .is_executable = node->is_executable,
                             .count = node->count};
     DOCUMENT_EACH (child, node) {
         if (bytes != 1) /* the root ends with a slash */

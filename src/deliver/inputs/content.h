@@ -12,7 +12,8 @@
 struct content {
     struct span key, value;
     bool is_dir;
-    size_t count; /* this node and those below it */
+    bool is_executable; /* a local file with such a mode. It is not compared, saved or delivered */
+    size_t count;       /* this node and those below it */
 };
 
 /* Sets `count` in `total` nodes. Returns false unless they are one tree, in order. */

@@ -5,6 +5,7 @@
 #include "client/common/preview.h"
 #include "client/common/transaction.h"
 #include "client/tree/key_path.h"
+#include "deliver/checkout/lost_modes.h"
 #include "deliver/document/read.h"
 
 #define USE_RAW "--format raw stores the file as one value"
@@ -16,11 +17,11 @@ struct planner {
     const struct push_rules *rules;
     const struct tree_entry *top, *entry, *entries_end; /* of the source */
     const struct fetched_tree *present;
-    size_t at;             /* in its nodes */
-    struct span list;      /* the last list that is in no other one; empty: none yet */
-    struct span empty_dir; /* the last one of the file system, until it has got its warning */
-    bool shares_a_key;     /* below the top, the source and the server have a key in common */
-    struct span executable, private_key; /* the first new key of each kind; or empty */
+    size_t at;               /* in its nodes */
+    struct span list;        /* the last list that is in no other one; empty: none yet */
+    struct span empty_dir;   /* the last one of the file system, until it has got its warning */
+    bool shares_a_key;       /* below the top, the source and the server have a key in common */
+    struct lost_modes modes; /* of the new keys */
 };
 
 struct span push_key(const struct tree_input *wanted)
@@ -106,30 +107,6 @@ static void warn_of_slash(struct planner *p)
     warn(p, "", key, buf_cstr(&text));
     advise(p, "Before that, remove the value", "rm", key);
     buf_fini(&text);
-}
-
-static bool has_private_key(struct span value)
-{
-    return span_contains(value, SPAN("-----BEGIN ")) &&
-           span_contains(value, SPAN("PRIVATE KEY-----"));
-}
-
-static void warn_of_modes(struct planner *p)
-{
-    struct buf *out = &p->plan->warnings;
-
-    if (p->executable.len == 0 && p->private_key.len == 0)
-        return;
-    buf_lit(out, "Warning: keys have no file mode, so use pull --mode");
-    if (p->executable.len > 0) {
-        buf_lit(out, " for executable files such as ");
-        preview_text(out, p->executable);
-    }
-    if (p->private_key.len > 0) {
-        buf_printf(out, "%s for private keys such as ", p->executable.len > 0 ? " and" : "");
-        preview_text(out, p->private_key);
-    }
-    buf_char(out, '\n');
 }
 
 static bool refuse_file_for_directory(struct planner *p, struct span dir)
@@ -221,10 +198,8 @@ static void take_entry(struct planner *p, const struct listing_node *old)
     if (old != NULL && e->line == 0 && value.len == 0 && old->value.len > 0) /* a whole file */
         warn(p, "an empty file replaces the value of ", key,
              "; if that is a mistake, push the right file, " OR_UNDO);
-    if (old == NULL && p->executable.len == 0 && e->is_executable)
-        p->executable = key;
-    if (old == NULL && p->private_key.len == 0 && has_private_key(value))
-        p->private_key = key;
+    if (old == NULL)
+        lost_modes_note(&p->modes, key, value, e->is_executable);
     transaction_add_set(p->operations, key, is_dir ? NULL : &value, 0);
     add_change(p->plan,
                (struct dry_run_change){.kind = old != NULL ? DRY_RUN_UPDATE : DRY_RUN_CREATE,
@@ -329,7 +304,7 @@ bool push_plan_make(struct push_plan *plan, const struct tree_input *wanted,
         take_entry(&p, NULL);
     if (rules->key_ends_in_slash && p.top->kind != TREE_DIR)
         warn_of_slash(&p);
-    warn_of_modes(&p);
+    lost_modes_warn(&p.modes, "Warning: keys have no file mode", &plan->warnings);
     /* That is what a script does whose key is "/$UNSET". */
     if (good && span_eq(key, SPAN("/")) && plan->counts.deleted > 0 && !p.shares_a_key)
         good = refuse(&p, key,

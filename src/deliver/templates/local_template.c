@@ -4,13 +4,16 @@
 #include "base/mem.h"
 #include "base/saved_text.h"
 #include "client/tree/key_path.h"
+#include "deliver/checkout/lost_modes.h"
 #include "deliver/checkout/read_path.h"
 #include "deliver/templates/template.h"
 
+#include <fnmatch.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 /* A key has no final slash, and only the root has a single character. The caller frees it. */
 static char *key_of(const char *path)
@@ -22,11 +25,32 @@ static char *key_of(const char *path)
     return mem_printf("%s%.*s", bytes == 1 && path[0] != '/' ? "./" : "", bytes, path);
 }
 
+/* Backups of files that are only copied do not count, because they may be meant for delivery. */
+static bool is_left_by_editor(const char *path)
+{
+    /* Those of Emacs, Vim, nano and Kate: for templates, and then for files for inclusion. */
+    static const char *const patterns[] = {
+        "?*.j[2q]~",           "?*.j[2q].~[0-9]*~", "?*.j[2q].bak", "?*.j[2q].save",
+        "?*.j[2q].save.[0-9]", ".#*.j[2q]",         "#*.j[2q]#",    ".*.j[2q].sw[a-p]",
+        ".*.j[2q].un~",        ".*.j[2q].kate-swp", ".#_*",         "#_*#",
+        "._*.sw[a-p]",         "._*.un~",           "._*.kate-swp",
+    };
+    const char *name = strrchr(path, '/') + 1;
+
+    for (size_t i = 0; i < CP_COUNT(patterns); i++) {
+        if (fnmatch(patterns[i], name, 0) == 0)
+            return true;
+    }
+    /* Emacs locks any file with a link that leads nowhere. */
+    return strncmp(name, ".#", 2) == 0 && access(path, F_OK) != 0;
+}
+
 static bool read_files(const char *key, struct document *files, struct inputs **out)
 {
     const struct read_path source = {.path = key,
                                      .key = key,
                                      .format = "raw",
+                                     .skips = is_left_by_editor,
                                      .selection = READ_PATH_ALL,
                                      .follows_links = true};
 
@@ -81,6 +105,41 @@ void local_template_clean(struct inputs *template)
                 span_make(text_store_add(&template->texts, buf_as_span(&text), SPAN("")), text.len);
     }
     buf_fini(&text);
+}
+
+/* Whether the file that is delivered as `path` is executable here, or its template is. */
+static bool was_executable(const struct content *top, struct span path)
+{
+    static const char *const suffixes[] = {"", ".j2", ".jq"};
+    const struct content *file = NULL;
+    struct buf name = {0};
+
+    for (size_t i = 0; file == NULL && i < CP_COUNT(suffixes); i++) {
+        buf_clear(&name);
+        buf_printf(&name, "%.*s%s", (int)path.len, path.ptr, suffixes[i]);
+        file = content_find(top, buf_as_span(&name));
+    }
+    buf_fini(&name);
+    return file != NULL && file->is_executable;
+}
+
+void local_template_warn_of_modes(const struct inputs *template, const struct content *result,
+                                  const struct files_access *access, struct buf *warnings)
+{
+    const struct content *top = template->items[0].content;
+    struct lost_modes here = {0}, lost = {0};
+
+    for (const struct content *file = top + 1; file < top + top->count; file++)
+        lost_modes_note(&here, file->key, file->value, file->is_executable);
+    /* The patterns of --mode match the delivered names, and a template may include a key. */
+    for (const struct content *file = result + 1; file < result + result->count; file++) {
+        struct span path = content_path(result, file);
+
+        if (files_access_mode(access, path) == 0)
+            lost_modes_note(&lost, path, here.private_key.len > 0 ? file->value : SPAN(""),
+                            here.executable.len > 0 && was_executable(top, path));
+    }
+    lost_modes_warn(&lost, "--local-template copies no file modes", warnings);
 }
 
 int local_template_check_dest(const struct inputs *template, const char *dest, struct err *e)

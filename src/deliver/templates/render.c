@@ -95,10 +95,14 @@ static enum exit_status render_templates(struct renderer *r, const struct inputs
     doubts_of_ciphertext(r->recipe, &out->templates);
     show_warnings(r, &out->templates);
     status = template_render(input, out->templates.nodes, &out->rendered, e);
-    if (status == EXIT_FINE)
-        out->content = content_from_document(out->rendered.nodes,
-                                             inputs->items[r->recipe->template].key, &out->keys);
-    return status;
+    if (status != EXIT_FINE)
+        return status;
+    out->content = content_from_document(out->rendered.nodes,
+                                         inputs->items[r->recipe->template].key, &out->keys);
+    if (r->recipe->local_template != NULL && r->access != NULL)
+        local_template_warn_of_modes(r->recipe->local_template, out->content, r->access,
+                                     &out->rendered.warnings);
+    return EXIT_FINE;
 }
 
 /* `out->text` has the values as JSON. */

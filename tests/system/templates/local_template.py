@@ -25,6 +25,12 @@ def write_template(r, word, pull=None):
         pull.send_signal(signal.SIGHUP)
 
 
+def write_directory(r, files):
+    for name, text in files.items():
+        (r.home / "t" / name).parent.mkdir(parents=True, exist_ok=True)
+        (r.home / "t" / name).write_text(text)
+
+
 def arrives(r, text):
     wait_for(lambda: content(r.dest) == text.encode() + b"\n", "the file does not become " + text)
 
@@ -102,6 +108,69 @@ def test_it_is_read_only_at_the_start_and_at_sighup(r):
         arrives(r, "old a")
         write_template(r, "new", pull)
         arrives(r, "new a")
+
+
+def test_a_key_and_live_data_fill_it_together(r):
+    write_template(r, "list")
+    r.store({"v/x": "old", "pool/a": "a"})
+    assert r.printed(*LOCAL, *LIVE, "@/v") == "list old a\n"
+    assert r.delivered(*LOCAL, *LIVE, "@/v") == b"list old a\n"
+    with r.watch(*LOCAL, *LIVE, "@/v"):
+        for change, text in ({"v/x": "new"}, "list new a"), ({"pool/b": "b"}, "list new a b"):
+            r.store(change)
+            arrives(r, text)
+
+
+def test_what_an_editor_leaves_of_a_template_is_skipped(r):
+    needs("jq")
+    r.store({"v/x": "1"})
+    left = [form % name for name in ("a.jq", "b.j2", "_part")
+            for form in ("%s~", "%s.~12~", "%s.bak", "%s.save", "%s.save.1", "#%s#", ".#%s", ".%s.swp", ".%s.swo", ".%s.un~", ".%s.kate-swp")]
+    copied = "c~", "c.bak", "#c#", ".#c", ".c.swp", "a.jq.txt"
+    write_directory(r, dict.fromkeys([*left, *copied, ".env.jq", "sub/d.jq", "sub/d.jq~"], ".x"))
+    for lock in "t/sub/.#d.jq", "t/.#plain":
+        (r.home / lock).symlink_to("ann@host.4242:1700000000")
+    assert r.delivered("--local-template", "t", "@/v") == {**dict.fromkeys(copied, b".x"), ".env": b"1\n", "sub": {"d": b"1\n"}}
+    (r.home / "t/lost.jq").symlink_to("nowhere")
+    r.fails(1, "lost.jq: cannot follow the link", "--local-template", "t", "@/v")
+
+
+def test_a_lost_mode_gets_a_warning(r):
+    needs("jq")
+    key = "-----BEGIN PRIVATE KEY-----"
+    r.store({"v/x": "1"})
+    write_directory(r, {"_unused.key": key, "a": "", "bin/run.jq": ".x", "site.key": key, "z": ""})
+    (r.home / "t/bin/run.jq").chmod(0o755)
+    words = "--local-template", "t", "@/v"
+    start = "Warning: --local-template copies no file modes, so use pull --mode "
+    script, secret = "for executable files such as bin/run", "for private keys such as site.key"
+    assert r.warnings(*words) == r.ctl("render", *words).stderr.splitlines() == [start + script + " and " + secret]
+    assert r.ctl("pull", *words, "dest").stderr == ""
+    assert r.warnings("--mode", "bin/run=755", *words) == [start + secret]
+    assert r.warnings("--mode", "site.key=600", *words) == [start + script] and (r.dest / "site.key").stat().st_mode & 0o777 == 0o600
+    for setting in "mode: 600", "decrypt: cat", "mode: ['*.key=600', 'bin/*=755']":
+        (r.home / "pull.yaml").write_text("key: %s/v\ndest: dest\nlocal-template: t\n%s" % (r.key, setting))
+        assert r.warnings("--config-file", "pull.yaml", "@/v") == [] and r.ctl("render", "--config-file", "pull.yaml").stderr == ""
+    with r.watch(*words) as pull:
+        for value in b"2", b"3":
+            r.store({"v/x": value})
+            wait_for(lambda v=value: content(r.dest / "bin/run") == v + b"\n", "no round")
+        assert pull.text().count("Warning") == 1
+
+
+def test_an_include_needs_a_directory(r):
+    needs("jq")
+    needs_jinja()
+    files = {"a.j2": "{% include '_part' %}", "_part": "{{ x }}", "b.jq": '# uses f\ninclude "_lib"; f', "_lib.jq": "def f: .x;"}
+    write_directory(r, files)
+    r.store({"v/x": "1", **{"t/" + name: text for name, text in files.items()}})
+    for option, directory in ("--local-template", "t/"), ("--template", "@/t/"):
+        for name in "a.j2", "b.jq":
+            r.fails(6, "give a directory of templates to %s\n" % option, option, directory + name, "@/v")
+        assert r.delivered(option, directory, "@/v") == {"a": b"1", "b": b"1\n"}
+    for text, path in ("{% include '_none' %}", "t"), ("{% include '/none/none' %}", "t/a.j2"), ("{{ none.x }}", "t/a.j2"):
+        write_directory(r, {"a.j2": text})
+        assert "single" not in r.fails(6, "t/a.j2:1: ", "--local-template", path, "@/v")
 
 
 def test_an_only_live_input_may_be_missing(r):
