@@ -46,6 +46,11 @@ static bool is_one_of(const char *word, const char *names)
     return false;
 }
 
+static bool is_guessed(const struct ctl_command *c, const char *word)
+{
+    return c->guessed_options != NULL && word[0] == '-' && is_one_of(word, c->guessed_options);
+}
+
 bool command_line_means_endpoints(const char *word)
 {
     return is_one_of(word, "host port address server url");
@@ -62,10 +67,10 @@ static bool asks_a_server(const struct session *s, char **words, size_t count)
     return c == NULL || (!c->is_offline && !c->needs_no_server);
 }
 
-/* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. WORD may be
- * NULL. */
-static void add_advice(const struct session *s, const struct opts *o, const char *word,
-                       bool has_globals, struct buf *why)
+/* Adds to WHY where the unknown option WORD belongs, or which one it may be a slip for. C and WORD
+ * may be NULL. */
+static void add_advice(const struct session *s, const struct ctl_command *c, const struct opts *o,
+                       const char *word, bool has_globals, struct buf *why)
 {
     if (word == NULL)
         return;
@@ -84,9 +89,8 @@ static void add_advice(const struct session *s, const struct opts *o, const char
         buf_lit(why, "; did you mean --endpoints HOST:PORT?");
     else if (s->command[0] == '\0' && is_one_of(word, "json"))
         buf_lit(why, "; did you mean -o json?");
-    else if (s->group[0] == '\0' && strcmp(s->command, "get") == 0 &&
-             is_one_of(word, "r recursive"))
-        buf_lit(why, "; `copse ls -r -l` lists a tree with its values");
+    else if (c != NULL && is_guessed(c, word))
+        buf_printf(why, "; %s", c->guessed_options_hint);
 }
 
 /* Returns the first argument before `--` that is spelt like a global option, or NULL. */
@@ -110,6 +114,10 @@ static const char *stray_option(const struct ctl_command *c, const struct opts *
     if (o->syntax == OPTS_ETCDCTL || c->surplus == SURPLUS_OF_VALUE ||
         (c->takes == SIZE_MAX && o->dashes_at == SIZE_MAX))
         return NULL;
+    for (size_t i = 0; i < num_min(o->args_count, o->dashes_at); i++) {
+        if (is_guessed(c, o->args[i]))
+            return o->args[i];
+    }
     return global_among_arguments(o);
 }
 
@@ -139,7 +147,7 @@ bool command_line_read_leading(struct session *s, char **words, size_t count, st
 
     if (opts_parse(o, commands_options, known, OPTS_LEADING, syntax_of(s), words, count, why) !=
         0) {
-        add_advice(s, o, o->unknown, asks_a_server(s, words, count), why);
+        add_advice(s, NULL, o, o->unknown, asks_a_server(s, words, count), why);
         return false;
     }
     take_globals(s, o, 0);
@@ -209,13 +217,13 @@ static bool read_with(struct session *s, const struct ctl_command *c, struct rea
     const char *stray = rc != 0 || o->help ? NULL : stray_option(c, o);
 
     if (rc != 0) {
-        add_advice(s, o, o->unknown, asks_a_server(s, words, count), why);
+        add_advice(s, c, o, o->unknown, asks_a_server(s, words, count), why);
     } else if (stray != NULL) {
         if (voice_get() == VOICE_PLAIN)
             opts_add_unknown(why, stray);
         else
             buf_printf(why, "%.*s is no option of this command", opts_shown_bytes(stray), stray);
-        add_advice(s, o, stray, asks_a_server(s, words, count), why);
+        add_advice(s, c, o, stray, asks_a_server(s, words, count), why);
     } else {
         take_globals(s, o, own);
     }
@@ -301,6 +309,7 @@ static bool drop_surplus(const struct ctl_command *c, struct opts *o)
 {
     struct buf text = {0};
     size_t filled = 0;
+    const char *program_hint = o->dashes_at == c->takes ? c->program_hint : NULL;
 
     for (size_t i = c->takes; i < o->args_count; i++) {
         filled += o->args[i][0] != '\0';
@@ -309,11 +318,15 @@ static bool drop_surplus(const struct ctl_command *c, struct opts *o)
     }
     if (c->surplus == SURPLUS_IGNORED || filled <= (c->surplus == SURPLUS_ONE_IGNORED ? 1U : 0U)) {
         fprintf(stderr, "Warning: too many arguments: %s ignores%s.\n", c->name, buf_cstr(&text));
+        if (program_hint != NULL)
+            fprintf(stderr, "%s\n", program_hint);
         o->args_count = c->takes;
         o->args[c->takes] = NULL;
     } else {
         buf_lit(&text, "; nothing was changed\n");
-        if (c->surplus == SURPLUS_OF_VALUE) {
+        if (program_hint != NULL) {
+            buf_span(&text, span_of(program_hint));
+        } else if (c->surplus == SURPLUS_OF_VALUE) {
             buf_lit(&text, "Put a value with spaces in quotes: ");
             add_as_one_word(&text, o->args + c->takes - 1);
         } else {

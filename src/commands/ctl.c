@@ -141,12 +141,33 @@ static const char *meant(const struct ctl_command *group, const char *word)
     return spelling_is_near(span_of(word), least) ? nearest : NULL;
 }
 
+/* For a guessed command whose job takes more than another name. */
+static void print_hints(const char *word)
+{
+    static const char *const hints[][2] = {
+        {"ttl", "`copse ls -l KEY` shows the seconds that a key has left, before its value."},
+        {"refresh", "`copse update --refresh --ttl TIME KEY` renews the TTL, and keeps the value."},
+        {"exists", "`copse get --default missing KEY` prints \"missing\" if there is no such key."},
+        {"env", "`copse pull --format env DIR -` prints the keys of a directory as variables."},
+        {"env", "`copse run DIR -- COMMAND` runs a command with those variables."},
+        {"diff", "`copse push --dry-run PATH DIR` shows how your files would change the keys."},
+        {"diff", "`copse history --diff KEY` shows past changes, if you keep a key history."},
+    };
+
+    for (size_t i = 0; i < CP_COUNT(hints); i++) {
+        if (strcmp(hints[i][0], word) == 0)
+            fprintf(stderr, "%s\n", hints[i][1]);
+    }
+}
+
 static int no_topic(const struct session *s, const struct ctl_command *group, const char *topic)
 {
     const char *other = meant(group, topic);
 
     fprintf(stderr, VOICE("Error:  unknown command '%s'", "No help topic for '%s'"), topic);
     fprintf(stderr, other != NULL ? "; did you mean %s?\n" : "\n", other);
+    if (voice_get() == VOICE_PLAIN && group == NULL)
+        print_hints(topic);
     if (voice_get() == VOICE_PLAIN)
         fprintf(stderr, "`%s help%s%s` lists the commands.\n", s->program, group != NULL ? " " : "",
                 group != NULL ? group->name : "");

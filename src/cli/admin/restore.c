@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/proto/peer_url.h"
+#include "base/shell_word.h"
 #include "cli/admin/as_member.h"
 #include "cli/admin/commands.h"
 #include "cli/admin/source.h"
@@ -12,6 +13,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
 /* Who the new member is, and the others. */
 struct identity {
@@ -81,6 +83,20 @@ static void warn_of_other_cluster(struct source *source, const struct initial_cl
                 etcd->cluster_id);
 }
 
+/* The word "restored" alone reads as if a running server had the data now. export must be able
+ * to read BACKUP without --wal-dir or --salvage. */
+static void explain_result(const char *backup)
+{
+    struct buf word = {0};
+    shell_word(&word, span_of(backup));
+    fprintf(stderr,
+            "This has only made a data directory, and has changed no running server.\n"
+            "To replace all data of this host's service, read: copse service restore --help\n"
+            "To print the backup's keys for `copse import`, run: copse export --from %s\n",
+            buf_cstr(&word));
+    buf_fini(&word);
+}
+
 static int restore(const struct session *s, const struct opts *o, const struct identity *id,
                    const char *dir, struct err *e)
 {
@@ -115,6 +131,8 @@ static int restore(const struct session *s, const struct opts *o, const struct i
     rv = source_restore(&source, conf, dir, e);
     if (rv == 0 && !source.is_etcdctl)
         warn_of_other_cluster(&source, &id->initial);
+    if (rv == 0 && !source.is_etcdctl && source.kind != SOURCE_ETCD && isatty(STDERR_FILENO) == 1)
+        explain_result(source.kind == SOURCE_FILE ? source.path : dir);
     source_end(&source);
     return rv;
 }

@@ -113,7 +113,8 @@ const struct ctl_command keys_commands[] = {
      "Prints the latest value. If no majority of the members can confirm it, prints one\n"
      "   member's copy with a warning. Exit status 4 can mean a missing key, but also an\n"
      "   outage, a wrong password or a missing permission. So use --default, not || echo.",
-     DEFS(get_defs), READS_KEY, .run = get_run,
+     DEFS(get_defs), READS_KEY, .run = get_run, .guessed_options = "r recursive",
+     .guessed_options_hint = "`copse ls -r -l` lists a tree with its values",
      .examples = {"get --default 80 /app/port", "get --raw /logo >logo.png"}},
     {"set", "set the value of a key", "<key> <value>",
      "Creates the key and its directories if necessary. Without <value>, reads up to 10 MiB\n"
@@ -123,7 +124,9 @@ const struct ctl_command keys_commands[] = {
      .examples = {"set /motd 'hello world'", "set --ttl 1h /motd <motd.txt"}},
     {"ls", "list the keys in a directory", "[key]",
      "Without a key, lists /. Names that begin with _ are hidden.", DEFS(ls_defs), READS_KEY,
-     .run = ls_run, .examples = {"ls /app", "ls -r -l /app"}},
+     .run = ls_run, .guessed_options = "R lR Rl",
+     .guessed_options_hint = "`-r`, with a small letter, also lists subdirectories",
+     .examples = {"ls /app", "ls -r -l /app"}},
     {"du", "show which keys take the most memory", "[key]",
      "Lists a directory, by default /, and its entries, the largest first.\n"
      "   Each figure covers all keys below, also hidden ones, but not their key history.",

@@ -24,6 +24,9 @@ const struct ctl_command register_commands[] = {
      "   {host} in <key>, <value> or the user's name becomes the name of this machine, so that\n"
      "   each clone of a machine gets its own key.",
      DEFS(register_defs), .takes = 2, .surplus = SURPLUS_OF_VALUE, .run = register_run,
+     .program_hint =
+         "To keep a key while a command runs, use `copse lock --value VALUE KEY -- COMMAND`.\n"
+         "It stops the command if the key is lost, and does not fill in {host}.",
      .is_no_transaction = true,
      .examples = {"register --health ./is-up '/services/web/{host}' '{host}:8080'"}},
     {0},

@@ -32,9 +32,13 @@ struct ctl_command {
     /* This option counts only in words that are wrong without it, because scripts that are older
      * than the option may use its name as a value. Or NULL. */
     const char *yielding_option;
+    /* Options that people know from other programs, with a blank between them, and what the error
+     * says to use instead. Or NULL. */
+    const char *guessed_options, *guessed_options_hint;
     size_t takes; /* arguments; where there are more, none may begin with a dash */
     enum surplus surplus;
-    bool prints_event; /* in the format of --output, so an unknown format is refused */
+    const char *program_hint; /* for surplus arguments of the form `-- COMMAND`; or NULL */
+    bool prints_event;        /* in the format of --output, so an unknown format is refused */
     ctl_run *run;
     const void *variant;            /* for a run that several commands share; or NULL */
     const struct ctl_command *subs; /* of a group, which has no run of its own */

@@ -163,7 +163,8 @@ def test_options_arguments_and_keys():
             Row("get --nope /a", 1, "Error:  unknown option --nope\n`copse get --help` lists", "flag provided but not defined: -nope"),
             Row("get /a --nope", 1, "Error:  unknown option --nope\n", "--nope is no option of this command"),
             Row("ls --recursiv", 1, "unknown option --recursiv; did you mean --recursive?"),
-            Row("ls -R", 1, "unknown option -R\n"),
+            Row("ls -X", 1, "unknown option -X\n"),
+            Row("ls -R", 1, "unknown option -R; `-r`"),
             Row("rm -rf /d", 0, "", "not defined: -rf", 1),  # 1.7.0 knew neither of these two
             Row("rm -f /gone", 0, "", "not defined: -f", 1),
             Row("--endpoint-s x get /a", 1, "unknown option --endpoint-s; did you mean --endpoints?\n`copse help options` lists"),

@@ -1,0 +1,90 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""A new user's first guesses get hints. Each hint is pasted into a shell, with its placeholders filled in."""
+import pathlib
+import re
+import sys
+
+from lib.background import Background
+from lib.harness import run, wait_for
+from lib.member import Member, copse, environment
+from lib.paste import AWKWARD, Shell, commands_in
+from lib.plain_program import plain_program
+from system.rollout.machines import on_a_terminal
+
+
+def hints(m, message, **placeholders):
+    """The commands in backticks, for the server m."""
+    return [" ".join(["copse --endpoints", m.url, *(placeholders.get(word, word) for word in line.split())])
+            for line in re.findall("`copse (?!help)(.*?)`", message)]
+
+
+def test_commands_that_do_not_exist(shell, m):
+    def pasted(guess, key="/app/port"):
+        assert copse("etcdctl", guess) == (3, "No help topic for '%s'\n" % guess) and not hints(m, copse("user", guess)[1])
+        said = m.ctl(guess, key, status=3).stderr
+        return [shell.types(line).stdout for line in hints(m, said, KEY=key, DIR="/app", TIME="9000", PATH="a.env", COMMAND="printenv port")]
+    m.ctl("history", "--keep", "1d", "/app")
+    m.ctl("set", "/app/port", "80")
+    pathlib.Path(shell.home, "a.env").write_text("port=81")
+    planned, past = pasted("diff")
+    assert "81" in planned and '"80"' in past
+    assert pasted("exists") == ["80\n"] and pasted("exists", "/none") == ["missing\n"]
+    assert pasted("env") == ["port=80\n", "80\n"]
+    assert pasted("refresh") and re.fullmatch(r'/app/port\t\d{4}\t"80"\n', *pasted("ttl"))
+
+
+def test_options_of_other_programs(_, m):
+    def corrected(line, guess):
+        assert "`" not in copse("etcdctl", *(line % guess).split())[1].replace("`--`", "")
+        said = m.ctl(*(line % guess).split(), status=1).stderr
+        return (line % re.match("Error:  unknown option %s; `(.*?)`" % guess, said)[1]).split()
+    m.put("/tree/d/k")
+    for line, guess in ("ls %s /tree", "-R"), ("ls /tree %s", "-R"), ("ls %s /tree", "-lR"):
+        assert m.ctl(*corrected(line, guess)).stdout == "/tree/d\n/tree/d/k\n"
+    with Background(m.ctl_words("lock", "--ttl", "1h", "/held", "--", "sh", "-c", "echo acquired; exec sleep 1000")) as holder:
+        holder.says("acquired")
+        for line, guess in ("lock %s /held -- true", "-n"), ("lock /held %s -- true", "-n"), ("lock %s /held -- true", "--nonblock"):
+            m.ctl(*corrected(line, guess), status=75)
+    assert m.ctl("lock", "n", "--", "echo", "-n", "ran").stdout == "ran"
+
+
+def test_register_with_a_command(shell, m):
+    said = m.ctl("register", "/up", "a:80", "--", "sleep", "1", status=1).stderr
+    line, = hints(m, said, KEY="/up", VALUE="a:80", COMMAND="copse --endpoints %s get /up" % m.url)
+    assert "quotes" not in said and shell.types(line).stdout == "a:80\n" and not m.node("/up")
+    for line in "register /up a b", "register -- /up a b", "set /up a -- b":
+        assert "in quotes: 'a b'" in m.ctl(*line.split(), status=1).stderr
+
+
+def test_watch_with_a_command(shell, m):
+    words = "watch", "--after-index", str(m.put("/watched")), "/watched"
+    m.put("/watched", "new")
+    done = m.ctl(*words, "--", "sh", "-c", "true")
+    assert done.stdout == "new\n" and not hints(m, m.ctl(*words, "/other").stderr)
+    line, = hints(m, done.stderr, KEY="/watched", COMMAND="echo has run")
+    with Background(["sh", "-c", "exec " + line], env=shell.env) as watcher:
+        wait_for(lambda: m.put("/watched") and "has run" in watcher.text(), "the command does not run")
+
+
+def test_restore_says_that_it_has_only_made_a_directory(shell, m):
+    def restore(*words):
+        return on_a_terminal([m.ctl_words()[0], *words], cwd=shell.home, env=environment())
+    m.put("/saved")
+    m.ctl("backup", AWKWARD, cwd=shell.home)
+    for source, target in (AWKWARD, "first"), ("first", "second"):
+        status, said = restore("restore", source, "--data-dir", target)
+        service, export = commands_in(said)
+        assert status == 0 and "only made a data directory" in said
+        assert "Stop all members" in shell.types(service).stdout and '"/saved"' in shell.types(export).stdout
+    assert not shell.types("copse restore first").stderr
+    for words, wanted in (["restore", "first"], 2), (["etcdctl", "restore", "first", "--data-dir", "third"], 0):
+        status, said = restore(*words)
+        assert status == wanted and "only made" not in said
+
+
+if __name__ == "__main__":
+    Member.program = plain_program()
+    with Shell() as typed_into, Member() as member:
+        failed = run(args=[typed_into, member])
+    sys.exit(failed)
