@@ -142,7 +142,7 @@ size_t commands_own_options(const struct ctl_command *c, bool is_etcdctl, const 
     size_t count = 0;
 
     CP_ASSERT(c->defs_count <= OPTS_MAX);
-    for (size_t i = 0; i < c->defs_count - (is_etcdctl ? c->copse_only_defs : 0); i++) {
+    for (size_t i = 0; i < c->defs_count; i++) {
         if ((hidden == NULL || strcmp(c->defs[i].name, hidden) != 0) &&
             (without == NULL || strcmp(c->defs[i].name, without) != 0))
             defs[count++] = c->defs[i];

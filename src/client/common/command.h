@@ -29,7 +29,6 @@ struct ctl_command {
     const struct opt_def *defs;
     size_t defs_count;
     const char *copse_only_option; /* it does not exist under the name etcdctl; or NULL */
-    size_t copse_only_defs;        /* the same for so many of the last `defs` */
     /* This option counts only in words that are wrong without it, because scripts that are older
      * than the option may use its name as a value. Or NULL. */
     const char *yielding_option;
