@@ -9,7 +9,6 @@ $SEED chooses other requests, and $REQUESTS more of them for each server.
 """
 import concurrent.futures
 import contextlib
-import glob
 import itertools
 import os
 import random
@@ -22,6 +21,7 @@ import threading
 from lib.client import Client
 from lib.harness import PATIENCE_S, answer_of, ended, head_of, run, wait_for
 from lib.member import Member, Proxy, free_url
+from lib.rest import comes_to_rest
 
 SEED, REQUESTS = int(os.environ.get("SEED", "1")), int(os.environ.get("REQUESTS", "200"))
 HEAD, PEER_HEAD, EXTRA, ROOM, ENTRY = 16384, 131072, 5120, 1024, 64
@@ -129,17 +129,6 @@ def be_correct(url, has_keys, done):
             assert (status, write.key.encode() in body) == ((201, True) if has_keys else (404, False)), (status, body)
             s.sendall(VERSION[25:])
             assert answer_of(s)[0] == 200
-
-
-def comes_to_rest(server):
-    """A thread that spins is never seen asleep."""
-    def sleeps(path):
-        with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(path, encoding="ascii") as f:
-            return f.read().rpartition(") ")[2][0] == "S"
-        return True
-
-    for path in glob.glob("/proc/%d/task/*/stat" % server.process.pid):
-        wait_for(lambda: sleeps(path), "a thread spins")
 
 
 def is_answered_or_not_made(member, results):

@@ -12,6 +12,7 @@ import sys
 
 from lib import harness
 from lib.loop import Loop
+from lib.rest import comes_to_rest
 from system.cluster import lone_member
 from system.cluster.small_disk import INSIDE, Filler, enter
 
@@ -60,6 +61,7 @@ def round_of(member, filler, keep, size, known, maybe):
     response = member.ask("PUT", "/v2/keys/watched?prevExist=true", "value=refused")
     assert (response.status, response.json["errorCode"]) == (500, 300), response.json
     waiting = member.watch("/watched")
+    comes_to_rest(member)
     filler.give()
 
     def taken():
@@ -119,6 +121,7 @@ def inside(top):
         assert member.stop() == 0, member.tail()
         member.start()
         check(member, known, maybe)
+        comes_to_rest(member)
         filler.give()
         harness.wait_for(lambda: member.ask("PUT", "/v2/keys/watched", "value=2")[0] == 200, "writes are taken after the start")
         assert member.stop() == 0, member.tail()
