@@ -8,6 +8,7 @@ Skipped where git does not have the released commit, as in an unpacked tarball.
 """
 import os
 import re
+import subprocess
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -15,6 +16,7 @@ from lib.client import ERRORS
 from lib.cluster import Cluster
 from lib.harness import cases, run, wait_for
 from lib.loop import Loop, looping
+from lib.member import copse, environment
 from lib.released_program import NEWEST, released_program
 from system.cluster.founding import founding_id
 from system.cluster.lease import Lease
@@ -125,13 +127,59 @@ def test_the_level_rises_only_as_far_as_needed(old):
         assert c.ended() == 1
 
 
+def test_the_newest_release_opens_our_data_and_backups(old):
+    def run_old(*words):
+        subprocess.run([old, *words], env=environment(), stdout=subprocess.DEVNULL, check=True)
+
+    def contents(m):
+        tree = wait_for(lambda: m.node("/app?quorum=true&recursive=true&sorted=true"), "no tree")
+        return tree, m.read("/v2/history/app")["changes"], m.read("/v2/auth/users")["users"], m.node("/lock")["createdIndex"]
+
+    def check_with_old(g, expected):
+        for m in g.all:
+            m.program, m.user = old, "root:rootpw"
+        g.start()
+        for m in g.all:
+            assert contents(m) == expected
+            m.insist("/later", "x")
+
+    for size in 1, 3:
+        with Cluster(size, "--snapshot-count", "10") as g:
+            if size == 1:
+                g.start()
+            else:
+                start_known(g)
+            first, online, offline = g.all[0], g.top + "/online", g.top + "/offline"
+            assert first.ask("PUT", "/v2/history/app").status == 201
+            assert first.ask("POST", "/v2/leases/lock", "ttl=3600").status == 201
+            first.enable_accounts(ann=(["/app/*"], []))
+            wait_for(lambda: first.put("/app/k", "x" * 1000) and all("snapshot.taken" in m.log() for m in g.all), "no snapshot")
+            assert first.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/app/last"}]}).status == 200
+            expected = contents(first)
+            first.ctl("backup", online)
+            assert first.stop() == 0
+            for m in g.running():
+                m.kill()
+            assert copse("backup", "--data-dir", first.data, "--backup-dir", offline)[0] == 0
+            for path in online, offline, *(m.data for m in g.all):
+                run_old("verify", path)
+            check_with_old(g, expected)
+            for backup in online, offline:
+                with Cluster(size) as restored:
+                    for m in restored.all:
+                        run_old("restore", backup, "--data-dir", m.data, "--name", m.name, "--initial-cluster", restored.initial(),
+                                "--initial-advertise-peer-urls", m.peer)
+                    check_with_old(restored, expected)
+
+
 def main():
+    only_with = {test_the_level_rises_only_as_far_as_needed: "0.1b", test_the_newest_release_opens_our_data_and_backups: NEWEST}
     versions = "0.1a", "0.1b", "1.2.0", "1.3.0", NEWEST
     # On a busy machine, building them one after the other would take all the time that a test has.
     with ThreadPoolExecutor(len(versions)) as builders:
         programs = list(builders.map(released_program, versions))
     for version, program in zip(versions, programs):
-        tests = [test for test in cases() if version == "0.1b" or test is not test_the_level_rises_only_as_far_as_needed]
+        tests = [test for test in cases() if only_with.get(test, version) == version]
         if status := run(tests, jobs=4, args=[program]):
             return status
     return 0
