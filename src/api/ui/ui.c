@@ -25,6 +25,13 @@
     X(ui_reports_js, "reports.js", API_TYPE_PAGE_SCRIPT)                                           \
     X(ui_rights_js, "rights.js", API_TYPE_PAGE_SCRIPT)                                             \
     X(ui_rollout_js, "rollout.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_consent_js, "consent.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_copy_js, "copy.js", API_TYPE_PAGE_SCRIPT)                                                 \
+    X(ui_gestures_js, "gestures.js", API_TYPE_PAGE_SCRIPT)                                         \
+    X(ui_input_js, "input.js", API_TYPE_PAGE_SCRIPT)                                               \
+    X(ui_running_js, "running.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_text_area_js, "text_area.js", API_TYPE_PAGE_SCRIPT)                                       \
+    X(ui_whole_tree_js, "whole_tree.js", API_TYPE_PAGE_SCRIPT)                                     \
     X(ui_values_js, "values.js", API_TYPE_PAGE_SCRIPT)
 
 /* Puts FILE into the program, from NAME to NAME_end. Its path is absolute, for with LTO the linker

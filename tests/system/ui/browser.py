@@ -13,8 +13,8 @@ import time
 from lib.harness import PATIENCE_S
 
 PROGRAMS = ("chromium-headless-shell", "chromium")
-KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27}  # of keys that the browser itself reacts to
-CTRL = 2  # for Page.press
+KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "z": 90}  # of keys that the browser itself reacts to
+CTRL, SHIFT = 2, 8  # for Page.press
 # Gives the middle of the first match. Until window.aim is aborted, the mouse reaches nothing else.
 AIM = """selector => {
     const box = document.querySelector(selector)?.getBoundingClientRect();
@@ -182,24 +182,34 @@ class Page:
     def wait_text(self, text):
         self.wait("document.body && document.body.textContent.includes(%s)" % json.dumps(text), "the text " + text)
 
-    def press(self, key, modifiers=0):
+    def press(self, key, modifiers=0, repeats=0):
         text = {"Enter": "\r"}.get(key, key if len(key) == 1 else "")
-        self.command("Input.dispatchKeyEvent", type="keyDown" if text else "rawKeyDown", key=key, text=text,
-                     modifiers=modifiers, windowsVirtualKeyCode=KEY_CODES.get(key, 0))
-        self.command("Input.dispatchKeyEvent", type="keyUp", key=key, modifiers=modifiers)
+        event = {"key": key, "modifiers": modifiers, "windowsVirtualKeyCode": KEY_CODES.get(key, 0)}
+        for n in range(1 + repeats):
+            self.command("Input.dispatchKeyEvent", type="keyDown" if text else "rawKeyDown", text=text, autoRepeat=n > 0, **event)
+        self.command("Input.dispatchKeyEvent", type="keyUp", **event)
 
     def type(self, text):
         self.command("Input.insertText", text=text)
 
+    def click_at(self, x, y, count=1, **more):
+        """COUNT is 2 for the second half of a double click."""
+        for kind in ("mousePressed", "mouseReleased"):
+            self.command("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=count, **more)
+
+    def choose_file(self, path):
+        self.wait("!!document.querySelector('[type=file]') && !document.querySelector('dialog')")
+        chooser = self.command("Runtime.evaluate", expression="document.querySelector('[type=file]')")["result"]["objectId"]
+        self.command("DOM.setFileInputFiles", objectId=chooser, files=[str(path)])
+
     def click(self, selector):
-        """With the mouse, in the middle of the first match. If that has moved meanwhile, again."""
+        """With the mouse, in the middle of the first match. If that has moved meanwhile, again. Returns the point."""
         end = time.monotonic() + PATIENCE_S
         while True:
             x, y = self.wait("(%s)(%s)" % (AIM, json.dumps(selector)), selector)
-            for kind in ("mousePressed", "mouseReleased"):
-                self.command("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=1)
+            self.click_at(x, y)
             if self.run("window.aim.abort(), window.aim.hasHit"):
-                return
+                return x, y
             assert time.monotonic() < end, "no click reaches %s; the page says %r" % (selector, self.text())
 
     def picture(self, file):

@@ -27,9 +27,7 @@ def edit(page, text):
 
 def upload(page, path, content):
     path.write_bytes(content)
-    page.wait("!!document.querySelector('[type=file]') && !document.querySelector('dialog')")
-    chooser = page.command("Runtime.evaluate", expression="document.querySelector('[type=file]')")["result"]["objectId"]
-    page.command("DOM.setFileInputFiles", objectId=chooser, files=[str(path)])
+    page.choose_file(path)
     page.click("dialog button.main")
 
 

@@ -3,7 +3,8 @@
 """editor.py [TEST...] - the editor of the web page, and what the page shows and offers before a click."""
 import sys
 
-from tab import Tab, go, look_at, main, put, sign_in
+from browser import CTRL, SHIFT
+from tab import Tab, go, look_at, main, nodes_of, put, retype, settle, sign_in
 
 from lib.harness import wait_for
 from lib.member import Member
@@ -40,6 +41,9 @@ def test_a_file_fills_the_window_from_its_top():
                 page.click("button.main")
                 page.wait_text("Somebody changed this key")
                 look_at(page, "conflict")
+                go(page, "members")
+                page.wait_text("Unsaved text: /site/app.conf")
+                look_at(page, "unsaved")
 
 
 def test_the_line_end_of_a_single_line_is_marked():
@@ -96,10 +100,10 @@ def test_only_what_is_permitted_is_offered():
                 sign_in(page, user, user + "pw")
                 page.wait_text("created /app/password")
                 page.wait_text("Values")
-                assert page.run(OFFERS) == new + at_home + "Show values" and "hunter2" not in page.text()
+                assert page.run(OFFERS) == new + "Download," + at_home + "Show values" and "hunter2" not in page.text()
                 go(page, "/other/k")
                 page.wait_text("No history is kept here")
-                assert page.run(OFFERS) == new + "Copy,Download"
+                assert page.run(OFFERS) == new + "Copy,Download" + (",Duplicate" if new else "")
                 if user == "bob":
                     go(page, "/app")
                     page.click("button.danger")
@@ -119,6 +123,81 @@ def test_a_phone_or_tablet_shows_no_shortcuts():
             page.command("Emulation.setTouchEmulationEnabled", enabled=has_touch)
             page.wait("['↑', 'Enter'].every(key => document.body.innerText.includes(key) === %s)" % str(shows).lower())
         look_at(page, "start")
+
+
+def test_tab_indents_and_keeps_the_selection():
+    with Member() as server, Tab(server) as page:
+        for n, (value, indent) in enumerate((("a\nb\nc", "  "), ("a\nb\n    c", "    "), ("a\nb\n\tc", "\t"))):
+            put(server, "/%d" % n, value)
+            go(page, "/%d" % n)
+            page.wait("document.querySelector('h1')?.textContent === '/%d'" % n)
+            page.click("button.edit")
+            page.press("Tab", repeats=1)
+            assert page.run(TEXT + ".value") == 2 * indent + value
+            page.press("z", CTRL, repeats=1)
+            page.run(TEXT + ".setSelectionRange(1, 4)")
+            page.press("Tab")
+            page.press("Tab", SHIFT)
+            page.type("1h")
+            page.press("Tab")
+            page.press(" ")
+            assert settle(page) is None
+            node = server.node("/%d" % n)
+            assert node["value"] == indent + value.replace("b", indent + "b") and node["ttl"] > 60
+
+
+def test_times_are_understood_or_refused():
+    with Member() as server:
+        put(server, "/k", "v")
+        with Tab(server, "#/k") as page:
+            for text, seconds in ("24h", 86400), ("0", 0), (" 9000 ", 9000), ("1d 12h", 129600), ("1.1h", 3960), ("0s", 0), ("2w", 1209600):
+                page.click("button.edit")
+                retype(page, "input.time", text)
+                page.press("s", CTRL)
+                assert settle(page) is None
+                assert seconds * 0.9 <= server.node("/k").get("ttl", 0) <= seconds, text
+            page.click("button.edit")
+            index = server.index()
+            for text in "-1", "1e3", "5 months", "1M", "1h30", "1,5h", "0.4", "1ms", "1500ms", "9" * 400, "soon", " ":
+                retype(page, "input.time", text)
+                page.press("s", CTRL)
+                assert settle(page).startswith("Not saved.") and server.index() == index, text
+
+
+def test_names_are_understood_or_refused():
+    with Member() as server:
+        put(server, "/d/ old /k ", "v")
+        with Tab(server, "#/d/%20old%20/k%20") as page:
+            page.click("button.edit")
+            page.type("2")
+            page.press("s", CTRL)
+            assert settle(page) is None and nodes_of(server)["d/ old /k "]["value"] == "v2"
+            for text, key in ((" /d/a b ", "d/a b"), ("d/ old /new", "d/ old /new"), ("/d /k", None), ("/d/ k", None), ("/d/e /", None),
+                              ("/d/../k", None), ("/d/.", None)):
+                before = set(nodes_of(server))
+                go(page, "new")
+                retype(page, "input.name", text)
+                page.press("s", CTRL)
+                assert bool(settle(page)) == (key is None), text
+                assert set(nodes_of(server)) - before == {key} - {None}, text
+
+
+def test_a_history_needs_a_unit_and_does_not_nest():
+    with Member() as server:
+        for key in "/app/k", "/app/db/k":
+            put(server, key, "v")
+        with Tab(server, "#/app/db/k") as page:
+            page.click("button.keep")
+            look_at(page, "keep")
+            for text, ages in ("30", []), ("0d", []), ("12h", [43200]):
+                retype(page, "dialog input", text)
+                page.press("Enter")
+                assert bool(settle(page)) != bool(ages)
+                assert [rule["age"] for rule in server.read("/v2/history/")["rules"]] == ages
+            go(page, "/app/k")
+            page.wait_text("copse history --off for /app/db, which deletes")
+            assert "Keep" not in page.run(OFFERS)
+            look_at(page, "nested")
 
 
 if __name__ == "__main__":

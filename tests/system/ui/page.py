@@ -27,9 +27,11 @@ def test_screens_fit():
         put(server, "/%s/%s" % (name, name), "long")
         with Tab(server, "#/services/web/web1") as page:
             for at, text in (("/services/web/web1", "10.0.0.1:80"), ("/services/web", "3 keys"), ("members", "1 of 1 member"),
-                             ("/" + name, "1 key"), ("metrics", "99th percentile"), ("new", "New key"), ("/", "services/")):
+                             ("/" + name, "1 key"), ("metrics", "99th percentile"), ("new", "New key"),
+                             ("machines", "no reports"), ("/", "services/")):
                 go(page, at)
                 page.wait_text(text)
+                page.wait("[...document.querySelectorAll('h1')].filter(e => e.checkVisibility()).length === 1")
                 look_at(page, "screen" + at.replace("/", "-"))
 
 
@@ -109,22 +111,22 @@ def test_nothing_is_overwritten_unseen():
                 ["old one", "old two"]
             node = json.loads(server.ask("GET", "/v2/keys/k")[1])["node"]
             assert node["value"] == "old one" and 100 < node["ttl"] <= 200, node
-            two.press("Enter", CTRL)
+            two.click("button.overwrite")
             two.wait("document.querySelector('pre')?.textContent === 'old two'")
             two.click("button.main")
             server.ask("DELETE", "/v2/keys/k")
             two.wait("document.activeElement.tagName === 'TEXTAREA'")
             two.press("Enter", CTRL)
-            two.wait_text("Saving now creates it again.")
+            two.wait_text("Somebody deleted this key")
             long = "x" * 100001
             put(server, "/k", long)
-            two.press("Enter", CTRL)
-            two.wait_text("This key already exists.")
+            two.click("button.overwrite")
+            two.wait_text("Only its beginning is shown.")
             put(server, "/k", long + "more")  # behind what the page shows
-            two.press("Enter", CTRL)
+            two.click("button.overwrite")
             two.wait_text("Somebody changed this key")
             assert json.loads(server.ask("GET", "/v2/keys/k")[1])["node"]["value"] == long + "more"
-            two.press("Enter", CTRL)
+            two.click("button.overwrite")
             two.wait("document.querySelector('pre')?.textContent === 'old two'")
 
 
@@ -134,6 +136,8 @@ def test_directories_are_deleted_by_name():
         with Tab(server, "#/services", width=390) as page:  # narrow: below the tree
             page.click("button.danger")
             page.wait_text("This deletes 4 keys.")
+            assert page.run("document.activeElement.labels[0].textContent") == "Type services to confirm."
+            look_at(page, "delete")
             page.press("Enter")
             page.wait_text("This is not services.")
             page.type("services")

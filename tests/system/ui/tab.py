@@ -69,6 +69,28 @@ def go(page, at):
     page.run("location.hash = " + json.dumps(at))
 
 
+def retype(page, selector, text):
+    page.click(selector)
+    page.run("document.activeElement.select()")
+    page.type(text)
+
+
+def settle(page):
+    """Waits until no write is running. Returns what the dialog or the editor then says, if one is open."""
+    page.wait("!document.querySelector('[aria-busy], dialog:not([open])')")
+    return page.run("(document.querySelector('dialog .error') ?? document.querySelector('.editor [role=alert]'))?.textContent")
+
+
+def nodes_of(server, top="/"):
+    """All nodes at and below TOP, by the rest of their keys."""
+    def walk(node):
+        yield node.get("key", "").removeprefix(top), node
+        for child in node.get("nodes", []):
+            yield from walk(child)
+    node = server.node(urllib.parse.quote(top) + "?recursive=true&hidden")
+    return dict(walk(node)) if node else {}
+
+
 def look_at(page, name):
     """What is shown fits a wide and a narrow window. With PICTURES=DIR, saves screenshots there."""
     for width, dark in (375, True), (320, True), (1280, False):

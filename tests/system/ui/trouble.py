@@ -299,8 +299,7 @@ def test_a_stopped_server_and_a_changed_file_are_told_in_plain_words():
             path = pathlib.Path(server.dir, "chosen")
             path.write_text("2", "ascii")
             page.wait_text("Download")
-            chooser = page.command("Runtime.evaluate", expression="document.querySelector('[type=file]')")["result"]["objectId"]
-            page.command("DOM.setFileInputFiles", objectId=chooser, files=[str(path)])
+            page.choose_file(path)
             page.wait_text("Replace /k with chosen")
             path.unlink()
             page.click("dialog button.main")

@@ -1,4 +1,5 @@
 /* Elements, dialogs, requests to the server. */
+import {markPlace, whileLocked} from './running.js';
 
 export const byId = id => document.getElementById(id);
 export const pause = ms => new Promise(resolve => setTimeout(resolve, ms));
@@ -50,32 +51,57 @@ export function duration(seconds) {
 }
 
 export const WAITING = 'Waiting for the cluster…';
-const UNCERTAIN = 'The change may still happen. Try again when the members are back.';
+const UNCERTAIN = 'The outcome is unknown: the change may still happen. Check before you try again.';
+const RESPONSE_MS = 30000;
+const SLOW_LINK_BYTES_PER_MS = 16;
 
 /* A dialog that stays until RUN succeeds (true), or the user cancels. It shows errors of RUN. */
 export async function ask(text, button, run, ...fields) {
 	const error = el('p.error', {role: 'alert'});
-	const cancel = el('button', {type: 'button', onclick: () => dialog.close()}, 'Cancel');
-	const form = el('form', el('p', text), ...fields, error, el('div.line', button, cancel)), dialog = el('dialog', form);
-	let isRunning = false;
+	const cancel = el('button.cancel', {type: 'button', onclick: () => dialog.close()}, 'Cancel');
+	const form = el('form', el('p', text), ...fields, error, el('div.line', button, cancel));
+	const dialog = el('dialog', {ariaLabel: text}, form);
+	let isDone = false;
 	form.onsubmit = async event => {
 		event.preventDefault();
-		if (isRunning) return;
-		isRunning = true;
 		Object.assign(error, {className: 'hint', textContent: WAITING});
 		try {
-			await run();
-			dialog.close('done');
+			await whileLocked(form, run);
+			isDone = true;
+			dialog.close();
 		} catch (e) {
 			Object.assign(error, {className: 'error', textContent: e.message});
+			if (!dialog.open) dialog.showModal();
 		}
-		isRunning = false;
 	};
+	form.oninput = () => dialog.classList.add('typed');
+	dialog.oncancel = () => !form.ariaBusy;
 	document.body.append(dialog);
-	dialog.showModal();
-	await new Promise(resolve => { dialog.onclose = resolve; });
+	do { // a browser lets no page refuse a second Escape
+		if (!dialog.open) dialog.showModal();
+		await new Promise(resolve => { dialog.onclose = resolve; });
+	} while (form.ariaBusy || dialog.open);
 	dialog.remove();
-	return dialog.returnValue === 'done';
+	return isDone;
+}
+
+/* As ask, and then shows the key that RUN returns, unless the user has gone elsewhere. */
+export async function askAndShow(text, button, run, ...fields) {
+	const isStillHere = markPlace();
+	let key;
+	await ask(text, button, async () => { key = await run(); }, ...fields);
+	if (key && isStillHere()) location.hash = encodeURI(key);
+}
+
+/* A button that ignores clicks until ACT has ended. */
+export function actionButton(kind, text, act) {
+	const button = el(`button.${kind}`, text);
+	button.onclick = () => {
+		if (button.ariaDisabled) return;
+		button.ariaDisabled = true;
+		act().finally(() => { button.ariaDisabled = null; });
+	};
+	return button;
 }
 
 /* For a button that has no place for an error. OUTCOME says what has not happened, such as "Not deleted." */
@@ -109,17 +135,29 @@ export function parseResponse(text) {
 	}
 }
 
-/* A refusal lets the user sign in, unless quiet. PATH becomes relative: a proxy may have added a prefix. The response gets the field isWrite. */
+/* Awaits STEP, a part of a request, and aborts the request if that takes too long.
+ * fetch() does not tell when BODY has been sent, so a large one adds time. */
+function inTime(step, controller, body = '') {
+	const bytes = body instanceof Blob ? body.size : String(body).length;
+	const timer = setTimeout(() => controller.abort(), RESPONSE_MS + bytes / SLOW_LINK_BYTES_PER_MS);
+	return step.finally(() => clearTimeout(timer));
+}
+
+/* A refusal lets the user sign in, unless quiet. PATH becomes relative: a proxy may have added a prefix. The response gets the fields isWrite
+ * and controller. A request with a signal of its own has no time limit. */
 export async function request(path, {quiet, ...options} = {}) {
 	const {authorization} = session, isWrite = Boolean(options.method) && !options.isDryRun;
+	const headers = {...authorization && {authorization}, ...options.headers};
+	const controller = new AbortController();
 	let response;
 	try {
-		response = await fetch('..' + path, {cache: 'no-store', ...options, headers: {...authorization && {authorization}, ...options.headers}});
+		const sent = fetch('..' + path, {cache: 'no-store', signal: controller.signal, ...options, headers});
+		response = await inTime(sent, controller, options.body);
 	} catch (error) {
 		session.lost ||= error.name !== 'AbortError';
 		throw unanswered('No response from this server.', isWrite);
 	}
-	response.isWrite = isWrite;
+	Object.assign(response, {isWrite, controller});
 	Object.assign(session, {lost: false, answered: new Date()});
 	if (response.status !== 401 || quiet) return response;
 	return authorization !== session.authorization || await signIn() ? request(path, options) : response;
@@ -129,7 +167,7 @@ export async function request(path, {quiet, ...options} = {}) {
 export async function* partsOf(response) {
 	const reader = response.body.pipeThrough(new TextDecoderStream('utf-8', {ignoreBOM: true})).getReader();
 	try {
-		for (let part; !(part = await reader.read().catch(brokenOff(response))).done;) yield part.value;
+		for (let part; !(part = await inTime(reader.read(), response.controller).catch(brokenOff(response))).done;) yield part.value;
 	} finally {
 		reader.cancel().catch(() => {});
 	}
@@ -153,7 +191,7 @@ export async function readText(response, limit = Infinity) {
 	const {errorCode: code, message, cause, conflicts} = text[0] === '{' ? parseResponse(text) : {message: text};
 	const error = code === 300 && /no leader|timed out/.test(cause) ? unanswered('The cluster has no leader, or is too slow.', isWrite)
 		: new Error(cause ? `${message}: ${cause}` : message);
-	throw Object.assign(error, {code, status, conflicts});
+	throw Object.assign(error, {code, status, cause, conflicts});
 }
 
 export const json = async (path, options) => parseResponse((await readText(await request(path, options))).text);
@@ -181,8 +219,8 @@ let asking = null;
 
 /* One dialog for all requests. STATE: what to say of the user who is signed in. */
 export function signIn(state = 'may not do this. Log in as a user who has the permission.') {
-	const who = byId('who'), user = el('input', {placeholder: 'User', autocomplete: 'username', required: true});
-	const password = el('input', {placeholder: 'Password', autocomplete: 'current-password', type: 'password'});
+	const who = byId('who'), user = el('input', {placeholder: 'User', ariaLabel: 'User', autocomplete: 'username', required: true});
+	const password = el('input', {placeholder: 'Password', ariaLabel: 'Password', autocomplete: 'current-password', type: 'password'});
 	who.textContent ||= 'Log in'; // for those who cancel
 	const text = session.user ? `${session.user} ${state}` : 'Log in to this server.';
 	asking ??= ask(text, el('button.main', 'Log in'), async () => {

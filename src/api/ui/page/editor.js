@@ -1,104 +1,125 @@
-/* The editor of a value. It never overwrites a change that the user has not seen. */
-import {WAITING, address, ask, el, isSame, json, markLineEnd, readValue} from './base.js';
+/* The editor of a value. Save never overwrites a change by somebody else. */
+import {WAITING, address, el, json, markLineEnd} from './base.js';
+import {confirmed, writeIfUnchanged} from './consent.js';
+import {isSaveKey} from './gestures.js';
+import {differences} from './history.js';
+import {parsePath, parseTtl} from './input.js';
 import {jsonWarning} from './json_text.js';
 import {pullersSection} from './rollout.js';
+import {whileLocked} from './running.js';
+import {handleTab, withLineNumbers} from './text_area.js';
 import {find, readFacts, receive, secondsLeft} from './tree.js';
 
 /* A text area turns every line end into LF. That can be undone only if all were CRLF. */
 const hasOnlyCrlf = value => value.includes('\r\n') && !/\r(?!\n)|(?<!\r)\n/.test(value);
 export const isEditable = value => !value.includes('\ufffd') && (!value.includes('\r') || hasOnlyCrlf(value));
 
-/* Puts line numbers beside the text area. A wrapped line would shift the lines below it from their numbers, so only a single line wraps. */
-function withLineNumbers(text) {
-	const numbers = el('div.numbers', {ariaHidden: true});
-	let drawn = 0;
-	const draw = () => {
-		const lines = text.value.split('\n').length;
-		if (lines !== drawn) numbers.textContent = Array.from({length: lines}, (_, i) => i + 1).join('\n');
-		drawn = lines;
-		text.classList.toggle('lines', lines > 1);
-	};
-	text.oninput = draw;
-	text.onscroll = () => { numbers.scrollTop = text.scrollTop; };
-	draw();
-	return el('div.numbered', numbers, text);
+function explainConflict(seen, now) {
+	if (!now) return 'Somebody deleted this key while you were editing.';
+	const cause = seen ? 'Somebody changed this key while you were editing.' : 'This key already exists.';
+	return now.whole ? cause : `${cause} Only its beginning is shown.`;
 }
 
-/* SEEN is the value as it was shown. Without it, KEY is the directory for a new key. CLOSE gets the key if it was saved. */
+/* SEEN is the value as it was shown. Without it, KEY is the directory for a new key.
+ * CLOSE gets the key if it was saved. */
 export function newEditor(key, seen, close) {
-	const isNew = !seen, {expires} = find(key) ?? {}, lineEnd = hasOnlyCrlf(seen?.value ?? '') ? '\r\n' : '\n';
-	const name = el('input.name', {value: key, ariaLabel: 'Key', spellcheck: false, oninput: () => { seen = null; }});
+	const isNew = !seen, {expires} = find(key) ?? {};
+	const lineEnd = hasOnlyCrlf(seen?.value ?? '') ? '\r\n' : '\n';
+	const name = el('input.name', {value: key, ariaLabel: 'Key', spellcheck: false});
 	const text = el('textarea', {value: seen?.value ?? '', ariaLabel: 'Value', spellcheck: false});
-	const ttl = el('input', {type: 'number', min: 1, placeholder: 'never', oninput: () => { hasNewTtl = true; }});
-	const notice = el('p.ttl', {role: 'alert'}), theirs = el('pre');
-	const saveButton = el('button.main', {title: 'Ctrl+Enter', onclick: save}, 'Save');
-	const element = el('div.editor', el('h1', isNew ? 'New key' : key), isNew ? name : pullersSection(key, true),
-		isNew && el('p.hint', 'A name that ends with / creates a directory.'), notice,
+	const ttl = el('input.time', {placeholder: 'never', title: 'Seconds, or a time such as 5m, 24h or 90d'});
+	const notice = el('p.ttl', {role: 'alert'}), offer = el('div.line.offer');
+	const diff = el('div.effect', {tabIndex: 0}), theirs = el('pre', {tabIndex: 0});
+	/* No button is next to the text in the order of Tab, because a space would press it. */
+	const element = el('div.editor', {tabIndex: -1},
+		el('h1', isNew ? 'New key' : key), isNew ? name : pullersSection(key, true),
+		isNew && el('p.hint', 'A name that ends with / creates a directory.'), notice, offer, diff,
 		el('div.sides', el('h2', 'On the server'), theirs, el('h2', 'Yours'), withLineNumbers(text)),
-		el('div.line', saveButton, el('button', {title: 'Esc', onclick: cancel}, 'Cancel'), el('label', 'Expires in', ttl, 's')));
-	const editor = {element, field: isNew ? name : text, hasChanged: false};
-	let hasNewTtl = false;
+		el('div.line', el('label', 'Expires in', ttl),
+			el('button.main', {title: 'Ctrl+S or Ctrl+Enter', onclick: () => save(seen)}, 'Save'),
+			el('button.cancel', {title: 'Esc', onclick: cancel}, 'Cancel'),
+			el('span.hint.shortcuts', 'Tab indents, and Shift+Tab leaves the text.')));
+	const typedValue = () => text.value.replaceAll('\n', lineEnd);
+	let hasChanged = false, hasNewTtl = false;
+	let conflict = null; // has the server's value as `now`
+	let sent = []; // after a lost response, our own value on the server is no conflict
+
 	if (text.value.includes('\n')) text.setSelectionRange(0, 0); // a file opens at its top
-	if (!isNew && expires) ttl.value = secondsLeft({expires});
-	element.oninput = () => { editor.hasChanged = true; };
+	if (!isNew && expires) ttl.value = `${secondsLeft({expires}) || 1}s`;
+	handleTab(text, ttl);
+	ttl.oninput = () => { hasNewTtl = true; };
+	name.oninput = () => {
+		conflict = null;
+		sent = [];
+		notice.textContent = '';
+		element.classList.remove('conflict');
+	};
+	element.oninput = () => {
+		hasChanged = true;
+		if (conflict) drawDiff();
+	};
 	element.onkeydown = event => {
-		if (event.key !== 'Escape' && !(event.key === 'Enter' && (event.ctrlKey || event.metaKey))) return;
+		if (event.key !== 'Escape' && !isSaveKey(event)) return;
 		event.preventDefault(); // the key would also answer the dialog that opens
-		if (event.key === 'Enter') save();
-		else cancel();
+		if (element.ariaBusy) return;
+		if (event.key === 'Escape') cancel();
+		else save(seen);
 	};
 
 	async function cancel() {
-		if (!editor.hasChanged || await ask('Discard your changes?', el('button.danger', 'Discard'), () => {})) close();
+		if (!hasChanged || await confirmed('Discard your changes?', 'Discard')) close();
 	}
 
-	async function save() {
-		if (saveButton.disabled) return;
-		if (isNew) key = name.value.replace(/^\/*/, '/');
-		const warning = seen && jsonWarning(seen.value, text.value);
-		if (warning && !await ask(warning, el('button.danger', 'Save anyway'), () => {})) return;
-		saveButton.disabled = text.readOnly = true;
+	/* REPLACED is the value that the user means to replace. */
+	async function save(replaced) {
+		const warning = replaced && jsonWarning(replaced.value, text.value);
+		if (warning && !await confirmed(warning, 'Save anyway')) return;
 		notice.textContent = WAITING;
 		try {
-			await (key.endsWith('/') ? makeDirectory() : writeValue());
+			const event = await whileLocked(element, () => write(replaced));
+			receive(event);
+			close(event.node.key);
 		} catch (error) {
-			notice.textContent = error.isUncertain ? error.message : `Not saved. ${error.message}`;
+			if ('now' in error) showConflict(error);
+			else notice.textContent = error.isUncertain ? error.message : `Not saved. ${error.message}`;
 		}
-		saveButton.disabled = text.readOnly = false;
 	}
 
-	async function put(fields) {
-		const body = new URLSearchParams(fields);
-		if (ttl.value) body.set('ttl', ttl.value); // without it, the key would become permanent
-		const event = await json(address(key), {method: 'PUT', body});
-		receive(event);
-		close(event.node.key);
-	}
-
-	async function makeDirectory() {
+	async function write(replaced) {
+		if (isNew) key = await parsePath(name.value);
+		if (!key.endsWith('/')) return writeIfUnchanged(key, [replaced, ...sent], putValue);
 		if (text.value) throw new Error('A directory has no value. Add a name after the slash.');
-		await put({dir: true, prevExist: false});
+		return put({dir: true, prevExist: false}, parseTtl(ttl.value));
 	}
 
-	async function writeValue() {
-		const now = await readValue(key), facts = await readFacts(key);
-		if (!isSame(now, seen)) return compare(now);
-		if (!hasNewTtl && facts) ttl.value = facts.ttl ?? '';
-		try {
-			await put({value: text.value.replaceAll('\n', lineEnd), ...now ? {prevIndex: now.index} : {prevExist: false}});
-		} catch (error) {
-			if (error.status !== 412) throw error;
-			await writeValue(); // somebody was faster
-		}
+	async function putValue(condition) {
+		const kept = !hasNewTtl && await readFacts(key);
+		const seconds = kept ? kept.ttl : parseTtl(ttl.value);
+		sent.push({value: typedValue()});
+		return put({value: typedValue(), ...condition}, seconds);
 	}
 
-	function compare(now) {
-		const [done, effect] = now ? ['changed', 'replaces the value on the server'] : ['deleted', 'creates it again'];
-		notice.textContent = `${seen ? `Somebody ${done} this key while you were editing` : 'This key already exists'}. Saving now ${effect}.`;
+	function put(fields, seconds) {
+		const body = new URLSearchParams({...fields, ...seconds && {ttl: seconds}});
+		return json(address(key), {method: 'PUT', body});
+	}
+
+	function drawDiff() {
+		const lines = differences({node: {value: typedValue()}, prevNode: conflict.now});
+		diff.replaceChildren(lines || 'The texts are equal.');
+	}
+
+	/* Each conflict gets a new button, which no second click or key reaches. */
+	function showConflict({now}) {
+		conflict = {now};
+		if (offer.contains(document.activeElement)) diff.focus();
+		notice.textContent = `Not saved. ${explainConflict(seen, now)}`;
+		offer.replaceChildren(el('h2', 'What your text would change'),
+			el('button.danger.overwrite', {onclick: () => save(now)}, now ? 'Overwrite' : 'Create again'));
 		theirs.replaceChildren(...markLineEnd(now?.value ?? ''));
-		element.classList.toggle('conflict', now);
-		seen = now;
+		element.classList.add('conflict');
+		drawDiff();
 	}
 
-	return editor;
+	return {element, field: isNew ? name : text, isUnsaved: () => hasChanged || element.ariaBusy};
 }

@@ -43,10 +43,10 @@ function quantile(share, sums, what) {
 const inMs = s => (s < 0.001 ? `${Math.round(s * 1e6)} µs` : `${Number((s * 1000).toPrecision(2))} ms`);
 const aSecond = n => (n < 10 ? n.toFixed(1) : Math.round(n).toLocaleString('en'));
 
-for (const plot of byId('metrics').children) plot.append(byId('plot').content.cloneNode(true));
+for (const plot of byId('metrics').querySelectorAll('section')) plot.append(byId('plot').content.cloneNode(true));
 
 export function drawPlots() {
-	for (const plot of byId('metrics').children) {
+	for (const plot of byId('metrics').querySelectorAll('section')) {
 		const values = [...plot.querySelectorAll('[id]')], paths = plot.querySelectorAll('path');
 		const highest = Math.max(0, ...samples.flatMap(s => values.map(({id}) => s[id] ?? 0)));
 		const format = values[0].id === 'requests' ? aSecond : inMs;

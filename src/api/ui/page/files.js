@@ -1,22 +1,46 @@
-/* Values as files: download and upload. */
-import {address, ask, brokenOff, el, isSame, readText, readValue, request, size, withRetry} from './base.js';
+/* Values and directories as files: download and upload. */
+import {actionButton, address, askAndShow, brokenOff, el, readText, request, size, withRetry} from './base.js';
+import {writeIfUnchanged} from './consent.js';
+import {parseKey} from './input.js';
 import {jsonWarning} from './json_text.js';
-import {mayWrite, mayWriteInside} from './rights.js';
+import {mayReadInside, mayWrite, mayWriteInside} from './rights.js';
 import {readFacts} from './tree.js';
+import {command, isBinary, readSize, readWholeTree} from './whole_tree.js';
 
 const FILE_BYTES_MAX = 10 << 20;
+const LISTING_BYTES_MAX = 160 << 20; // that copse import reads
+
+async function valueFile(node) {
+	const response = await request(`${address(node.key)}?raw`);
+	if (!response.ok) await readText(response);
+	return {name: node.name, content: await response.blob().catch(brokenOff(response))};
+}
+
+/* A recursive listing, which copse import reads. */
+async function directoryFile(dir) {
+	const refusal = reason => new Error(`${reason}. Run:${command('export', '--hidden', dir.key)}`);
+	const checkSize = bytes => {
+		if (bytes > LISTING_BYTES_MAX) throw refusal(`${dir.key} is too large`);
+	};
+	checkSize((await readSize(dir)).bytes);
+	const {text, nodes, leased} = await readWholeTree(dir), content = new Blob([text]);
+	checkSize(content.size);
+	const binary = nodes.find(({key, value}) => isBinary(key) || isBinary(value));
+	if (binary) throw refusal(`${binary.key} is binary`);
+	if (leased) throw refusal(`${leased} has a lease`);
+	return {name: `${dir.name ?? 'keys'}.json`, content};
+}
 
 /* A plain link would not send the password. */
 async function download(node) {
-	const response = await request(`${address(node.key)}?raw`);
-	if (!response.ok) await readText(response);
-	const content = await response.blob().catch(brokenOff(response));
+	const {name, content} = await (node.isDir ? directoryFile : valueFile)(node);
 	const href = URL.createObjectURL(new Blob([content], {type: 'application/octet-stream'})); // text would get .txt
-	el('a', {href, download: node.name}).click();
+	el('a', {href, download: name}).click();
 	URL.revokeObjectURL(href);
 }
 
-export const downloadButton = node => el('button.download', {onclick: () => withRetry('Not downloaded.', () => download(node))}, 'Download');
+export const downloadButton = node => (!node.isDir || mayReadInside(node.key)) &&
+	actionButton('download', 'Download', () => withRetry('Not downloaded.', () => download(node)));
 
 /* The browser refuses a file that has changed since it was chosen, and fetch() would blame the server. */
 const contentOf = file => file.arrayBuffer().catch(() => {
@@ -25,22 +49,25 @@ const contentOf = file => file.arrayBuffer().catch(() => {
 
 async function put(key, file, seen) {
 	if (file.size > FILE_BYTES_MAX) throw new Error(`A value can have ${size(FILE_BYTES_MAX)} at most.`);
-	const now = await readValue(key), {ttl} = await readFacts(key) ?? {};
-	if (!isSame(now, seen)) throw new Error(seen ? 'Somebody has changed this key. Look at it again first.' : 'This key already exists.');
-	const query = new URLSearchParams({...now ? {prevIndex: now.index} : {prevExist: false}, ...ttl && {ttl}});
-	/* With this type, a member that does not know raw refuses, instead of storing nothing. */
-	await readText(await request(`${address(key)}?raw&${query}`, {method: 'PUT', body: await contentOf(file), headers: {'Content-Type': '/'}}));
-	location.hash = encodeURI(key);
+	const body = new Blob([await contentOf(file)]);
+	await writeIfUnchanged(key, [seen], async condition => {
+		const {ttl} = await readFacts(key) ?? {};
+		const query = new URLSearchParams({...condition, ...ttl && {ttl}});
+		/* With this type, a member that does not know raw refuses, instead of storing nothing. */
+		const headers = {'Content-Type': '/'};
+		await readText(await request(`${address(key)}?raw&${query}`, {method: 'PUT', body, headers}));
+	});
+	return key;
 }
 
 async function upload(key, file, seen) {
 	const what = `${file.name} (${size(file.size)})`, button = el('button.main', 'Upload');
 	if (!seen) {
 		const name = el('input', {value: key + file.name, ariaLabel: 'Key'});
-		return ask(`Store ${what} as:`, button, () => put(name.value.replace(/^\/*/, '/'), file), name);
+		return askAndShow(`Store ${what} as:`, button, async () => put(await parseKey(name.value), file), name);
 	}
 	const warning = file.size <= FILE_BYTES_MAX && await file.text().then(text => jsonWarning(seen.value, text), () => ''); // put() tells of a failure
-	return ask(`Replace ${key} with ${what}?`, button, () => put(key, file, seen), el('p.ttl', warning));
+	return askAndShow(`Replace ${key} with ${what}?`, button, () => put(key, file, seen), el('p.ttl', warning));
 }
 
 /* SEEN is the value that the file replaces. Without it, KEY is a directory and ends with a slash. */

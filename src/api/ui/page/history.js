@@ -1,7 +1,9 @@
 /* The changes of a key or directory, and the way back. */
-import {address, ask, count, duration, el, isLineWithEnd, json, markLineEnd, refreshedSection, size, withRetry} from './base.js';
+import {actionButton, address, ask, count, duration, el, isLineWithEnd, json, markLineEnd, refreshedSection, size, withRetry} from './base.js';
+import {parseTime} from './input.js';
 import {lineDiff} from './line_diff.js';
 import {mayWriteInside, rights} from './rights.js';
+import {markPlace} from './running.js';
 import {isRemoval, isWithin} from './tree.js';
 
 const PAGE_CHANGES = 20;
@@ -13,7 +15,11 @@ const PREVIEW_CHANGES = 100;
 
 const historyOf = key => address(key, 'history');
 
-function differences({node, prevNode}) {
+/* The rules at, above and below KEY, or none if the server does not tell. */
+export const readRules = key =>
+	json(`${historyOf(key)}?keys&limit=1`, {quiet: true}).then(page => page.rules, () => []);
+
+export function differences({node, prevNode}) {
 	if ([node.value, prevNode?.value].some(value => value?.includes('\ufffd'))) return el('p.hint', 'binary value');
 	const lines = lineDiff(prevNode?.value, node.value);
 	const show = ([sign, line]) => el(sign === '+' ? 'ins' : 'del', `${sign} `,
@@ -47,7 +53,10 @@ async function moveWarning(key, undone) {
 
 /* Shows what the rollback of KEY with QUERY would change. The write fails if the key changes after that. */
 async function rollBack(key, query, question, verb) {
+	const isStillHere = markPlace();
 	const path = `${historyOf(key)}?${query}`, plan = await json(`${path}&dryRun`, {method: 'POST', isDryRun: true});
+	const warning = plan.undone && await moveWarning(key, plan.undone);
+	if (!isStillHere()) return;
 	const total = plan.written + plan.deleted, shown = plan.changes.slice(0, PREVIEW_CHANGES);
 	const message = el('input', {placeholder: 'Message (optional)', ariaLabel: 'Message', hidden: total === 0});
 	const write = async () => {
@@ -61,7 +70,7 @@ async function rollBack(key, query, question, verb) {
 	};
 	await ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
 		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
-		el('p.ttl', plan.undone && await moveWarning(key, plan.undone)),
+		el('p.ttl', warning),
 		el('div.plan', ...shown.map(drawEffect)),
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', plan.skipped > 0 && `Left alone because of a TTL or a lease: ${plan.skipped}`),
@@ -78,10 +87,10 @@ function explain({message, conflicts}) {
 function drawTransaction(key, rules, changes, isCut) {
 	const [newest] = changes, last = newest.last ?? indexOf(newest), failure = el('div.error', {role: 'alert'});
 	const scope = rules.find(rule => isWithin(rule.key, key) && isWithin(newest.node.key, rule.key))?.key ?? key;
-	const button = (kind, text, act) => el(`button.${kind}`, {onclick: () => {
+	const button = (kind, text, act) => actionButton(kind, text, () => {
 		failure.replaceChildren();
-		act().catch(error => failure.replaceChildren(...explain(error)));
-	}}, text);
+		return act().catch(error => failure.replaceChildren(...explain(error)));
+	});
 	const readOn = async () => {
 		const page = await readChanges(key, indexOf(changes.at(-1)), MORE_CHANGES), same = page.changes.filter(change => change.txn === newest.txn);
 		element.replaceWith(drawTransaction(key, rules, changes.concat(same), page.more && same.length === page.changes.length));
@@ -103,28 +112,51 @@ function drawTransaction(key, rules, changes, isCut) {
 async function drawPage(key, rules, before) {
 	const {changes, more} = await readChanges(key, before, PAGE_CHANGES), transactions = [...Map.groupBy(changes, change => change.txn).values()];
 	const readOlder = async () => older.replaceWith(await drawPage(key, rules, changes.at(-1).txn));
-	const older = el('button.older', {onclick: () => withRetry('The older changes cannot be read.', readOlder)}, 'Older changes');
+	const older = actionButton('older', 'Older changes', () => withRetry('The older changes cannot be read.', readOlder));
 	return el('div', ...transactions.map(list => drawTransaction(key, rules, list, more && list === transactions.at(-1))), more && older,
 		!changes.length && el('p.hint', 'There are no older changes.'));
 }
 
-function offerRule(directory, done) {
-	const days = el('input', {type: 'number', min: 1, value: 30, required: true, ariaLabel: 'Days'});
-	const keep = () => ask(`For how many days should ${directory} keep its history? Deleted values stay readable that long.`,
-		el('button.main', 'Keep'), () => json(`${historyOf(directory)}?age=${days.value * 86400}`, {method: 'PUT'}).then(done), days);
-	return [el('p.hint', 'No history is kept here, so a mistake cannot be undone.'),
-		rights.root ? el('button.keep', {onclick: keep}, `Keep the history of ${directory}`) : ''];
+async function askForRule(directory) {
+	const time = el('input', {value: '30d'});
+	const question = `How long should ${directory} keep its history? Deleted values stay readable that long.`;
+	await ask(question, el('button.main', 'Keep'), async () => {
+		const age = parseTime(time.value);
+		if (age === 0) throw new Error('The time must be more than 0.');
+		/* A shorter time would drop changes that the other rule keeps. */
+		const [rule] = await readRules(directory);
+		if (rule) throw new Error(`${rule.key} keeps a history by now. Cancel, and look again.`);
+		await json(`${historyOf(directory)}?age=${age}`, {method: 'PUT'});
+	}, el('label', 'Time with a unit, such as 12h or 30d', time));
+}
+
+/* BELOW are the directories in DIRECTORY that have a rule. */
+function offerRule(directory, below, done) {
+	const warning = el('p.hint', 'No history is kept here, so a mistake cannot be undone.');
+	if (!rights.root) return [warning];
+	if (below.length > 0) {
+		return [warning, el('p.hint', `Rules do not nest. To keep the history of ${directory}, first run `,
+			el('code', 'copse history --off'), ` for ${below.join(', ')}, which deletes the history kept there.`)];
+	}
+	const keep = () => askForRule(directory).then(done).catch(() => {}); // the poll tries again
+	return [warning, actionButton('keep', `Keep the history of ${directory}`, keep)];
 }
 
 /* DIRECTORY is the one for which a rule is offered. */
 export function historySection(key, directory) {
 	const section = refreshedSection(async () => {
-		const {rules, changes} = await json(`${historyOf(key)}?hidden&keys&limit=1`, {quiet: true});
-		return {rules: rules.map(rule => ({...rule, used: 0})), newest: changes[0]}; // `used` also changes with other keys
-	}, async ({rules, newest}) => {
+		const [{rules, changes}, nearby] = await Promise.all([
+			json(`${historyOf(key)}?hidden&keys&limit=1`, {quiet: true}),
+			rights.root && key !== directory ? readRules(directory) : []]);
+		return {
+			rules: rules.map(rule => ({...rule, used: 0})), // `used` also changes with other keys
+			newest: changes[0],
+			below: rules.length ? [] : nearby.map(rule => rule.key),
+		};
+	}, async ({rules, newest, below}) => {
 		const kept = rules.map(rule => `${rule.key} keeps ${duration(rule.age)}, up to ${size(rule.bytes)}.`).join(' ');
 		const page = newest ? await drawPage(key, rules, indexOf(newest) + 1) : '';
-		return [el('h2', 'History'), ...rules.length ? [el('p.hint', kept, !page && ' No changes yet.'), page] : offerRule(directory, section.refresh)];
+		return [el('h2', 'History'), ...rules.length ? [el('p.hint', kept, !page && ' No changes yet.'), page] : offerRule(directory, below, section.refresh)];
 	});
 	return section;
 }

@@ -1,5 +1,5 @@
 /* The keys: a tree of all, and a panel with one or its editor. */
-import {byId, count, el, ifMissing, isLineWithEnd, pause, session} from './base.js';
+import {byId, count, el, ifMissing, isLineWithEnd, linkTo, pause, session} from './base.js';
 import {newEditor} from './editor.js';
 import {describe, expiry} from './panel.js';
 import {rights} from './rights.js';
@@ -14,11 +14,35 @@ let rows = [];
 let frame = 0;
 let drawnAt = 0;
 let drawn = ''; // in the panel
+let isLeaving = false; // another key is chosen, but not read yet
 const editors = new Map(); // by key: unsaved text stays
 
+function clearPanel() {
+	drawn = '';
+	panel.replaceChildren();
+}
+
+/* The buttons of the old key must not stay while the new one is read. */
+export function leaveFor(newKey) {
+	isLeaving = newKey !== key;
+	if (isLeaving) clearPanel();
+}
+
+export const isEditing = () => !byId('keys').hidden && panel.querySelector('.editor');
+const unsavedKeys = () => [...editors.keys()].filter(id => editors.get(id).isUnsaved());
+
+/* Links to the editors that are out of sight. */
+export function drawUnsaved() {
+	const links = unsavedKeys().filter(id => id !== key || !isEditing())
+		.map(id => linkTo(id, id === NEW ? 'new key' : id));
+	const fresh = el('p', ...links.flatMap((link, i) => [i ? ', ' : 'Unsaved text: ', link]));
+	if (fresh.textContent !== byId('unsaved').textContent) byId('unsaved').replaceChildren(...fresh.childNodes);
+}
+
 export async function showKey(newKey) {
+	isLeaving = false;
 	const near = find(key) ?? top;
-	if (newKey !== key && !editors.get(key)?.hasChanged) editors.delete(key);
+	if (newKey !== key && !editors.get(key)?.isUnsaved()) editors.delete(key);
 	key = newKey;
 	if (key === NEW && !editors.has(NEW)) edit((near.isDir ? withSlash(near) : near.key).replace(/[^/]*$/, ''));
 	drawTree();
@@ -30,6 +54,7 @@ export async function showKey(newKey) {
 function drawNow() {
 	drawTree();
 	drawPanel();
+	drawUnsaved();
 }
 
 /* Once a frame, however many events come. */
@@ -96,7 +121,7 @@ function drawNode({node, level, isOpen, position, siblings}) {
 		ariaSelected: node.key === key, ariaExpanded: isDir ? isOpen : null,
 		className: `row ${isDir ? 'dir' : ''} ${name[0] === '_' ? 'secret' : ''} ${node.removed ? 'removed' : ''}`});
 	label.textContent = isDir ? `${name}/` : name;
-	const text = editors.get(node.key)?.hasChanged ? '(not saved)' : excerpt(node, wantedText()) || value.slice(0, 200);
+	const text = editors.get(node.key)?.isUnsaved() ? '(not saved)' : excerpt(node, wantedText()) || value.slice(0, 200);
 	preview.textContent = (isLineWithEnd(value) ? text.replace(/\r?\n$/, '↵') : text).replace(/\s+/g, ' ');
 	ttl.textContent = node.expires ? timeLeft(node) : '';
 	if (node.changed > drawnAt) row.animate({backgroundColor: 'var(--fresh)', offset: 0}, 1500);
@@ -134,7 +159,7 @@ filter.oninput = async () => {
 
 /* Only if something has changed. Drawing makes requests, so a hidden tab leaves it until it is shown. */
 async function drawPanel() {
-	if (document.hidden) return;
+	if (document.hidden || isLeaving) return;
 	const node = find(key), editor = editors.get(key);
 	const state = editor ? `editing ${key}`
 		: [key, node?.modified, node?.removed, top.children?.size === 0, session.user, rights.read, rights.write, rights.root].join();
@@ -146,6 +171,7 @@ async function drawPanel() {
 	if (state !== drawn || !content) return;
 	panel.replaceChildren(el('a.back', {href: `#${key === NEW ? '/' : encodeURI(parentOf(key))}`}, '‹ Keys'), content);
 	editor?.field.focus();
+	drawUnsaved();
 	if (!document.hidden) refreshPanel();
 }
 
@@ -154,16 +180,18 @@ export const refreshPanel = () => Promise.allSettled([...panel.querySelectorAll(
 
 /* Within the page, unsaved text stays in its editor. */
 window.onbeforeunload = event => {
-	if ([...editors.values()].some(editor => editor.hasChanged)) event.preventDefault();
+	if (unsavedKeys().length > 0) event.preventDefault();
 };
 
-/* SEEN: KEY as it was shown. Without it, KEY is the directory for a new one. */
-function edit(key, seen) {
-	const id = seen ? key : NEW;
-	editors.set(id, newEditor(key, seen, (saved = key) => {
+/* SEEN: the value of PATH as it was shown. Without it, PATH is the directory for a new key. */
+function edit(path, seen) {
+	const id = seen ? path : NEW;
+	editors.set(id, newEditor(path, seen, (saved = path) => {
 		editors.delete(id);
-		if (seen) drawPanel();
-		else location.hash = encodeURI(saved);
+		if (key === NEW && !seen) leaveFor(saved);
+		else if (key === id) clearPanel();
+		if (!seen && location.hash === `#${NEW}`) location.hash = encodeURI(saved);
+		drawNow();
 	}));
 	drawPanel();
 }

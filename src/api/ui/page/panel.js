@@ -1,11 +1,14 @@
 /* What the panel beside the tree shows of a key. */
-import {address, ask, count, el, isLineWithEnd, isSame, json, markLineEnd, readValue, session, signIn, withRetry} from './base.js';
+import {actionButton, address, ask, count, el, isLineWithEnd, json, markLineEnd, readValue, session, signIn, withRetry} from './base.js';
+import {checkDirectory, writeIfUnchanged} from './consent.js';
+import {copyButtons} from './copy.js';
 import {isEditable} from './editor.js';
 import {downloadButton, uploadButton} from './files.js';
 import {historySection} from './history.js';
 import {indentJson} from './json_text.js';
 import {mayWrite, mayWriteInside, readable, rights, roots} from './rights.js';
 import {pullersSection, rolloutSection} from './rollout.js';
+import {markPlace} from './running.js';
 import {parentOf, readFacts, receive, timeLeft, top, withSlash} from './tree.js';
 import {valuesSection} from './values.js';
 
@@ -24,19 +27,31 @@ function copy(text, button) {
 	document.execCommand('copy');
 }
 
-async function deleteNode(node, seen) {
-	const keys = node.isDir && (await readFacts(node.key))?.count, name = keys && el('input');
-	const text = keys ? `This deletes ${count(keys, 'key')}. Type ${node.name} to confirm.` : `Delete ${node.key}?`;
-	await ask(text, el('button.danger', 'Delete'), async () => {
-		if (keys && name.value !== node.name) throw new Error(`This is not ${node.name}.`);
-		const now = seen && await readValue(node.key);
-		if (!isSame(now, seen)) throw new Error('Somebody has changed this key. Look at it again first.');
-		receive(await json(`${address(node.isDir ? withSlash(node) : node.key)}?${now ? `prevIndex=${now.index}` : 'recursive=true'}`, {method: 'DELETE'}));
-	}, name);
+async function remove(key, query) {
+	receive(await json(`${address(key)}?${new URLSearchParams(query)}`, {method: 'DELETE'}));
 }
 
-const deleteButton = (node, seen) => (node.isDir ? mayWriteInside : mayWrite)(node.key) &&
-	el('button.danger', {onclick: () => withRetry('Not deleted.', () => deleteNode(node, seen))}, 'Delete');
+const deleteValue = ({key}, seen) => ask(`Delete ${key}?`, el('button.danger', 'Delete'),
+	() => writeIfUnchanged(key, [seen], condition => remove(key, condition)));
+
+/* Not by a transaction, in which somebody who may write only the content cannot name DIR. */
+async function deleteDirectory(dir) {
+	const isStillHere = markPlace(), seen = await readFacts(dir.key);
+	if (!isStillHere()) return;
+	if (!seen?.dir) throw new Error('There is no such directory any more.');
+	const name = seen.count > 0 && el('input', {spellcheck: false, autocapitalize: 'off'});
+	const effect = name ? ` This deletes ${count(seen.count, 'key')}.` : '';
+	await ask(`Delete ${dir.key}?${effect}`, el('button.danger', 'Delete'), async () => {
+		if (name && name.value.trim() !== dir.name.trim()) throw new Error(`This is not ${dir.name}.`);
+		await checkDirectory(seen);
+		await remove(withSlash(dir), {recursive: true});
+	}, name && el('label', `Type ${dir.name} to confirm.`, name));
+}
+
+function deleteButton(node, seen) {
+	const [may, act] = node.isDir ? [mayWriteInside, deleteDirectory] : [mayWrite, deleteValue];
+	return may(node.key) && actionButton('danger', 'Delete', () => withRetry('Not deleted.', () => act(node, seen)));
+}
 
 async function describeValue(node, edit) {
 	const seen = node.value === undefined ? await readValue(node.key) ?? {value: ''}
@@ -48,7 +63,7 @@ async function describeValue(node, edit) {
 		el('p.hint', !whole ? 'Only the beginning is shown. Download the value to see all of it.' : !isText && 'This is binary or has mixed line ends. Editing would damage it.'),
 		el('div.line', isText && mayWrite(node.key) && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
 			isText && el('button', {onclick: event => copy(value, event.target)}, 'Copy'),
-			downloadButton(node), uploadButton(node.key, seen), deleteButton(node, seen)), pullersSection(node.key)];
+			downloadButton(node), uploadButton(node.key, seen), ...copyButtons(node), deleteButton(node, seen)), pullersSection(node.key)];
 }
 
 async function describeNode(key, node, edit) {
@@ -58,18 +73,21 @@ async function describeNode(key, node, edit) {
 			el('pre', `curl ${new URL('../v2/keys/hello', location)} -X PUT -d value=world`), uploadButton('/')];
 	}
 	if (node === top) {
-		return [el('p.hint', 'Choose a key to see its value. ', el('span.shortcuts', SHORTCUTS, rights.write.length > 0 && WRITE_SHORTCUTS)), uploadButton('/')];
+		return [el('h1', 'Keys'),
+			el('p.hint', 'Choose a key to see its value. ', el('span.shortcuts', SHORTCUTS, rights.write.length > 0 && WRITE_SHORTCUTS)),
+			el('div.line', downloadButton(top), uploadButton('/'))];
 	}
 	if (!node || node.removed) return [el('h1', key), el('p.hint', 'There is no such key any more.')];
 	if (!node.isDir) return describeValue(node, edit);
 	return [el('h1', withSlash(node)), el('p.hint', count((await readFacts(key))?.count ?? 0, 'key'), expiry(node)),
-		el('div.line', uploadButton(withSlash(node)), deleteButton(node)), pullersSection(key), rolloutSection(node), valuesSection(node)];
+		el('div.line', downloadButton(node), uploadButton(withSlash(node)), ...copyButtons(node), deleteButton(node)),
+		pullersSection(key), rolloutSection(node), valuesSection(node)];
 }
 
 /* NODE is missing if there is no such key. EDIT(key, seen) opens the editor. */
 export async function describe(key, node, edit) {
 	if (readable(key)) return el('div', ...await describeNode(key, node, edit), historySection(key, node?.isDir ? key : parentOf(key)));
 	const allowed = roots().map(root => root.key).join(', ');
-	return el('div', el('p', `${session.user || 'Guests'} may not read ${key}.`, allowed && ` Allowed: ${allowed}`),
+	return el('div', el('h1', key), el('p', `${session.user || 'Guests'} may not read ${key}.`, allowed && ` Allowed: ${allowed}`),
 		el('button.main', {onclick: () => signIn('is logged in.')}, 'Log in'));
 }

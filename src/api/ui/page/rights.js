@@ -22,7 +22,9 @@ const allows = (patterns, key) => patterns.some(pattern => pattern === key || co
 export const readable = key => [key, `${key}/`].find(spelling => allows(rights.read, spelling));
 
 export const mayWrite = key => allows(rights.write, key);
-export const mayWriteInside = key => rights.write.some(pattern => covers(pattern, key.replace(/\/?$/, '/')));
+const allowsInside = (patterns, key) => patterns.some(pattern => covers(pattern, key.replace(/\/?$/, '/')));
+export const mayReadInside = key => allowsInside(rights.read, key);
+export const mayWriteInside = key => allowsInside(rights.write, key);
 
 /* The highest keys that may be read. A tree includes all below it. */
 export function roots() {

@@ -1,7 +1,8 @@
 /* The page at /ui/. The address says what is shown: #/a/key, #new, #members, #metrics, #machines or #machines/dir. */
 import {byId, ifMissing, session, signIn} from './base.js';
 import {drawPlots, sample} from './figures.js';
-import {NEW, chosenNode, countDown, draw, nodeBelow, press, refreshPanel, showKey} from './keys.js';
+import './gestures.js';
+import {NEW, chosenNode, countDown, draw, drawUnsaved, isEditing, leaveFor, nodeBelow, press, refreshPanel, showKey} from './keys.js';
 import {showFailing, showMachines} from './machines.js';
 import {readStatus, status} from './members.js';
 import {readRights, rights, roots} from './rights.js';
@@ -33,6 +34,8 @@ async function route() {
 		link.ariaCurrent = name === screen ? 'page' : null;
 		byId(name).hidden = name !== screen;
 	}
+	if (screen === 'keys') leaveFor(shown());
+	drawUnsaved();
 	if (screen === 'keys') await showNode(shown());
 	else if (screen === 'metrics') drawPlots();
 	else if (screen === 'machines') await showMachines(shown().slice(screen.length) || undefined);
@@ -85,6 +88,7 @@ const PAGE_KEYS = {
 document.onkeydown = event => {
 	const {key, target} = event;
 	if (event.ctrlKey || event.metaKey || event.altKey || target.closest('input, textarea, dialog')) return;
+	if (isEditing() || document.querySelector('dialog[open]')) return;
 	const isTaken = target.closest(key === 'Enter' ? 'a, button' : 'pre');
 	const action = PAGE_KEYS[key] ?? (!byId('keys').hidden && !isTaken && TREE_KEYS[key]);
 	if (!action) return;

@@ -1,0 +1,36 @@
+/* Consent has its own button, and covers only what was shown. */
+import {ask, count, el, isSame, readValue} from './base.js';
+import {readFacts} from './tree.js';
+
+/* Cancel has the focus, because the user may still be typing. */
+export function confirmed(question, verb) {
+	const answer = ask(question, el('button.danger', verb), () => {});
+	document.querySelector('dialog:last-of-type .cancel').focus();
+	return answer;
+}
+
+/* Calls WRITE with a condition for its request, if KEY still has one of the values
+ * in SEEN, where null is a missing key. Otherwise the error has the value as `now`. */
+export async function writeIfUnchanged(key, seen, write) {
+	const now = await readValue(key);
+	if (!seen.some(value => isSame(now, value))) {
+		const text = seen[0] ? `Somebody has ${now ? 'changed' : 'deleted'} this key. Look at it again first.`
+			: 'This key already exists.';
+		throw Object.assign(new Error(text), {now});
+	}
+	return write(now ? {prevIndex: now.index} : {prevExist: false}).catch(error => {
+		if (error.status !== 412 && error.code !== 100) throw error;
+		return writeIfUnchanged(key, seen, write); // somebody was faster
+	});
+}
+
+/* SEEN is a result of readFacts. The tree index would also change with each heartbeat. */
+export async function checkDirectory(seen) {
+	const now = await readFacts(seen.key, '&quorum=true');
+	if (now?.createdIndex !== seen.createdIndex) {
+		throw new Error(`Somebody has ${now ? 'replaced' : 'deleted'} this directory. Cancel, and look again.`);
+	}
+	if (now.count !== seen.count) {
+		throw new Error(`This directory now has ${count(now.count ?? 0, 'key')}. Cancel, and look again.`);
+	}
+}

@@ -1,0 +1,107 @@
+/* Rename and Duplicate: one transaction, by the rules of copse mv and cp -r. */
+import {askAndShow, el, json} from './base.js';
+import {readRules} from './history.js';
+import {parseKey} from './input.js';
+import {mayReadInside, mayWrite, mayWriteInside, readable, rights} from './rights.js';
+import {isWithin, receive} from './tree.js';
+import {MEMBER_TOO_OLD, command, isBinary, readSize, readWholeTree} from './whole_tree.js';
+
+const OPERATIONS_MAX = 4096;
+const BODY_BYTES_MAX = 10 << 20;
+const MESSAGE_NAME_BYTES = 504; // so that two names fit
+const TOO_LARGE = 'One step takes about 4000 keys or 10 MiB. See "Large copies" in copse-keys(1).';
+const RENAME = {verb: 'Rename', words: ['mv'], moves: true};
+const DUPLICATE = {verb: 'Duplicate', words: ['cp', '-r'], moves: false};
+
+async function parseTarget(typed, source) {
+	if (!typed.trim().startsWith('/')) throw new Error('Type the whole new name, from the first slash.');
+	const target = await parseKey(typed);
+	if (target === source) throw new Error('Type another name.');
+	if (isWithin(target, source)) throw new Error(`${target} lies in ${source}.`);
+	if (isWithin(source, target)) throw new Error(`${target} already exists.`);
+	if (!mayWrite(target)) throw new Error(`You may write only ${rights.write.join(', ')}.`);
+	return target;
+}
+
+async function readSource(node, sameCommand) {
+	/* Memory is only an estimate of the body, which is measured later. */
+	const {count, bytes} = node.isDir ? await readSize(node) : {};
+	if (count > OPERATIONS_MAX || bytes > 2 * BODY_BYTES_MAX) throw new Error(TOO_LARGE);
+	const tree = await readWholeTree(node);
+	if (!tree.index) throw new Error('The response has no ETag. Let any proxy pass that header.');
+	if (tree.leased) throw new Error(`${tree.leased} has a lease. Stop the program that holds it first.`);
+	for (const {key, nodes, expiration} of tree.nodes) {
+		if (isBinary(key)) throw new Error(`${key} has a binary name, which would be damaged.`);
+		if (nodes?.length && expiration) {
+			throw new Error(`${key} has both a TTL and keys. To remove the TTL, run:${command('updatedir', key)}`);
+		}
+	}
+	const binary = tree.nodes.find(({value}) => isBinary(value));
+	if (binary) throw new Error(`${binary.key} has a binary value. Run:${sameCommand}`);
+	return tree;
+}
+
+/* A directory that is not empty appears with its content. */
+function setOperations(nodes, source, target) {
+	return nodes.filter(node => !node.nodes?.length).map(({key, dir, value, ttl, expiration}) => ({
+		action: 'set',
+		key: target + key.slice(source.length),
+		...dir ? {dir} : {value},
+		...expiration && {ttl: Math.max(ttl ?? 0, 1)},
+	}));
+}
+
+async function hasHistory(tops, operations) {
+	const rules = (await Promise.all(tops.map(readRules))).flat();
+	return rules.some(rule => operations.some(({key}) => isWithin(key, rule.key) || isWithin(rule.key, key)));
+}
+
+function shorten(name) {
+	const {read} = new TextEncoder().encodeInto(name, new Uint8Array(MESSAGE_NAME_BYTES));
+	return read < name.length ? `${name.slice(0, read)}...` : name;
+}
+
+async function send(transaction) {
+	const body = new Blob([JSON.stringify(transaction)], {type: 'application/json'});
+	if (transaction.then.length > OPERATIONS_MAX || body.size > BODY_BYTES_MAX) throw new Error(TOO_LARGE);
+	return json('/v2/txn', {method: 'POST', body}).catch(error => {
+		if (error.code !== MEMBER_TOO_OLD || !transaction.message) throw error;
+		return send({...transaction, message: undefined});
+	});
+}
+
+async function copy({words, moves}, node, typed) {
+	const source = node.key, target = await parseTarget(typed, source);
+	const {nodes, index} = await readSource(node, command(...words, source, target));
+	const then = setOperations(nodes, source, target);
+	if (moves) then.push({action: 'delete', key: source, ...node.isDir && {recursive: true}});
+	const transaction = {if: [{key: target, treeIndex: 0}, {key: source, treeIndex: index}], then};
+	/* A message raises the feature level, so it is sent only where it is kept. */
+	if (await hasHistory([source, target], then)) {
+		transaction.message = [words[0], shorten(source), shorten(target)].join(' ');
+	}
+	const {results} = await send(transaction).catch(error => {
+		if (error.status !== 412) throw error;
+		const isTaken = error.cause?.startsWith(`${target} [0 `);
+		throw new Error(isTaken ? `${target} already exists.` : `Somebody has just changed ${source}. Try again.`);
+	});
+	results.forEach(receive);
+	return target;
+}
+
+function askForTarget(action, node) {
+	const name = el('input', {value: node.key, spellcheck: false});
+	name.setSelectionRange(node.key.length - node.name.length, node.key.length);
+	askAndShow(`${action.verb} ${node.key}`, el('button.main', action.verb),
+		() => copy(action, node, name.value), el('label', 'New name', name));
+}
+
+/* A transaction names a directory without its slash, which needs a permission of its own. */
+export function copyButtons(node) {
+	const {key, isDir} = node;
+	if (readable(key) !== key || (isDir && !mayReadInside(key))) return [];
+	const button = action =>
+		el(`button.${action.verb.toLowerCase()}`, {onclick: () => askForTarget(action, node)}, action.verb);
+	const mayDelete = mayWrite(key) && (!isDir || mayWriteInside(key));
+	return [mayDelete && button(RENAME), rights.write.length > 0 && button(DUPLICATE)];
+}

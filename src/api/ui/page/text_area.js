@@ -1,0 +1,48 @@
+/* The editor's text area: line numbers and the Tab key. */
+import {el} from './base.js';
+
+/* Puts line numbers beside the text area. A wrapped line would shift the lines below it from their numbers, so only a single line wraps. */
+export function withLineNumbers(text) {
+	const numbers = el('div.numbers', {ariaHidden: true});
+	let drawn = 0;
+	const draw = () => {
+		const lines = text.value.split('\n').length;
+		if (lines !== drawn) numbers.textContent = Array.from({length: lines}, (_, i) => i + 1).join('\n');
+		drawn = lines;
+		text.classList.toggle('lines', lines > 1);
+	};
+	text.oninput = draw;
+	text.onscroll = () => { numbers.scrollTop = text.scrollTop; };
+	draw();
+	return el('div.numbered', numbers, text);
+}
+
+/* YAML forbids tabs, so only a file that has some gets more. */
+const indentOf = value => (value.includes('\t') ? '\t' : /^ {2,4}/m.exec(value)?.[0] ?? '  ');
+
+/* Unlike an assignment, this can be undone with Ctrl+Z. */
+const insert = part => document.execCommand('insertText', false, part);
+
+function indentSelection(text) {
+	const {value, selectionStart, selectionEnd} = text;
+	const start = value.slice(0, selectionStart).lastIndexOf('\n') + 1;
+	const indented = value.slice(start, selectionEnd).replace(/^(?=.)/gm, indentOf(value));
+	text.selectionStart = start;
+	insert(indented);
+	text.setSelectionRange(start, start + indented.length);
+}
+
+/* In several lines, Tab indents, and Shift+Tab goes to the field NEXT. */
+export function handleTab(text, next) {
+	text.onkeydown = event => {
+		if (event.key !== 'Tab' || !text.value.includes('\n')) return;
+		event.preventDefault();
+		if (event.shiftKey) next.focus();
+		else if (text.selectionStart === text.selectionEnd) insert(indentOf(text.value));
+		else if (!text.readOnly) indentSelection(text);
+	};
+	/* From NEXT, the browser must go on to what is above the text, or it would circle. */
+	next.onkeydown = ({key, shiftKey}) => {
+		if (key === 'Tab' && shiftKey && text.value.includes('\n')) text.focus();
+	};
+}

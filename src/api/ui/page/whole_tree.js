@@ -1,0 +1,51 @@
+/* Reads a key with all that is below it, for Rename, Duplicate and Download. */
+import {address, json, parseResponse, readText, request, session} from './base.js';
+import {isWithin, withSlash} from './tree.js';
+
+export const MEMBER_TOO_OLD = 601;
+/* The server sends the tree index only in response to a condition. */
+const ASK_FOR_INDEX = {'If-None-Match': '"18446744073709551615"'};
+
+function shellWord(word) {
+	if (/\p{Cc}/u.test(word)) return '(NAME)';
+	return /^[\w/.:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+/* A command for the shell, on a line of its own, that reaches this server as this user. */
+export function command(...words) {
+	const server = new URL('..', location).href.slice(0, -1);
+	const login = session.user ? ['-u', session.user] : [];
+	return `\ncopse ${['--endpoints', server, ...login, ...words].map(shellWord).join(' ')}`;
+}
+
+export const isBinary = text => text?.includes('\ufffd');
+
+/* Returns the `count` of keys, and the `bytes` that they take in the server's memory. */
+export async function readSize(dir) {
+	return (await json(`${address(withSlash(dir))}?keys=sizes&depth=0`)).node;
+}
+
+/* Listings do not show leases. */
+async function findLeasedKey(top) {
+	const {leases} = await json('/v2/leases').catch(error => {
+		if (error.code !== MEMBER_TOO_OLD) throw error;
+		return {leases: []};
+	});
+	return leases.flatMap(({key, keys = []}) => [key, ...keys]).find(key => isWithin(key, top));
+}
+
+const flatten = node => [node, ...(node.nodes ?? []).flatMap(flatten)];
+
+/* Returns the listing as `text` and `nodes`, its tree `index`, and a `leased` key, if any. */
+export async function readWholeTree(node) {
+	const path = node.isDir ? `${address(withSlash(node))}?recursive=true&sorted=true&hidden&`
+		: `${address(node.key)}?`;
+	const response = await request(`${path}quorum=true`, {headers: ASK_FOR_INDEX});
+	const {text} = await readText(response);
+	const nodes = flatten(parseResponse(text).node);
+	if (Boolean(nodes[0].dir) !== node.isDir) {
+		throw new Error(`Somebody has replaced ${node.key}. Look at it again first.`);
+	}
+	const index = Number(response.headers.get('ETag')?.replace(/\D/g, ''));
+	return {text, nodes, index, leased: await findLeasedKey(node.key)};
+}
