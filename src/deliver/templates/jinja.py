@@ -395,6 +395,10 @@ def explain(error: Exception, name: str, include_hint: str) -> str:
     """Prints the error with the file that has it. Returns the line of the template `name` that has led there, and a remark.
     The remark goes into reports, so it shows no value."""
     frames = [(frame[0], frame[1]) for frame in traceback.extract_tb(error.__traceback__)]
+    try:
+        refuse_missing(error)  # as for hosts[env], where the real mistake is that env is missing
+    except jinja2.UndefinedError as cause:
+        error = cause
     reason = str(error)
     if isinstance(error, jinja2.TemplateSyntaxError):
         frames.append((str(error.filename), error.lineno))

@@ -109,7 +109,8 @@ def test_a_missing_value_is_never_printed(r):
         ("{{ ('%s' % env)|b64encode }}", "'env' is undefined"), ("{% call file(env ~ '.conf') %}x{% endcall %}", "'env' is undefined"),
         ("{{ [1, nope, 3] }}", "'nope' is undefined"), ("{{ {'a': nope}|pprint }}", "'nope' is undefined"),
         ("{{ nodes|map(attribute='port')|list }}", "no attribute 'port'"), ("{{ [1 if not nodes] }}", "no else section"),
-        ("{{ {'a': env}|tojson }}", "'env' is undefined"),
+        ("{{ {'a': env}|tojson }}", "'env' is undefined"), ("{{ nodes[0][env] }}", "'env' is undefined"),
+        ("{% include env ~ '.conf' %}", "'env' is undefined"),
     ]:
         r.store({"a.yaml": "nodes: [{port: 1}, {}]", "t/a.j2": "#jinja2: trim_blocks: True\n{{ env|lower == 'a' }}\n" + text + "\nend"})
         assert "@/t/a.j2:3: " in r.fails(6, message, *TEMPLATES)
