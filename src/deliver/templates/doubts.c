@@ -44,29 +44,24 @@ static bool looks_false(struct span text)
     return span_eq_nocase(text, "false");
 }
 
-#define SWITCH_WORD(word, effect, boolean)                                                         \
-    {word, word " is a string, which " effect "; write \"" word "\" in quotes if the template "    \
-                "prints it, or " boolean " if it tests it"}
+/* For the words that are booleans in YAML 1.1, and so in Ansible. */
+#define SWITCH_DOUBT(word, effect, boolean)                                                        \
+    word " is a string, which " effect "; write \"" word                                           \
+         "\" in quotes if the template prints it, or " boolean " if it tests it"
 
-/* The booleans of YAML 1.1, and so of Ansible. */
-static const struct {
-    const char *word, *doubt;
-} switch_words[] = {
-    SWITCH_WORD("no", "a template takes as true", "false"),
-    SWITCH_WORD("off", "a template takes as true", "false"),
-    SWITCH_WORD("yes", "does not equal true", "true"),
-    SWITCH_WORD("on", "does not equal true", "true"),
-};
-
-static const char *find_doubt_of_truth(const struct recipe *recipe,
-                                       const struct document_node *node)
+static bool is_whole_secret(const struct document_node *node)
 {
-    if (node->place.is_secret && node->place.line == 0)
+    return node->place.is_secret && node->place.line == 0;
+}
+
+static const char *find_false_string(const struct recipe *recipe, const struct document_node *node)
+{
+    if (is_whole_secret(node))
         return NULL;
-    for (size_t i = 0; node->is_unquoted && i < CP_COUNT(switch_words); i++) {
-        if (span_eq_nocase(node->text, switch_words[i].word))
-            return switch_words[i].doubt;
-    }
+    if (node->is_unquoted && span_eq_nocase(node->text, "no"))
+        return SWITCH_DOUBT("no", "a template takes as true", "false");
+    if (node->is_unquoted && span_eq_nocase(node->text, "off"))
+        return SWITCH_DOUBT("off", "a template takes as true", "false");
     if ((node->is_unquoted || node->is_variable) && node->kind == DOCUMENT_STRING &&
         span_eq_nocase(node->text, "false"))
         return "this is a string, which a template takes as true; write false in small letters "
@@ -86,13 +81,25 @@ static const char *find_doubt_of_truth(const struct recipe *recipe,
 void doubts_of_truth(const struct recipe *recipe, struct document *d)
 {
     for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
-        const char *doubt = find_doubt_of_truth(recipe, node);
+        const char *doubt = find_false_string(recipe, node);
 
         if (doubt == NULL)
             continue;
         warn_at(d, node, doubt);
         if (recipe->typing == RECIPE_UNTYPED)
             break; /* one option mends them all */
+    }
+}
+
+void doubts_of_yes(struct document *d)
+{
+    for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
+        if (!node->is_unquoted || is_whole_secret(node))
+            continue;
+        if (span_eq_nocase(node->text, "yes"))
+            warn_at(d, node, SWITCH_DOUBT("yes", "does not equal true", "true"));
+        else if (span_eq_nocase(node->text, "on"))
+            warn_at(d, node, SWITCH_DOUBT("on", "does not equal true", "true"));
     }
 }
 

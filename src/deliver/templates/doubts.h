@@ -7,8 +7,11 @@
 
 /* Secrets that are still encrypted after --decrypt has run, or because it is missing. */
 void doubts_of_ciphertext(const struct recipe *recipe, struct document *d);
-/* Strings such as "no" and "yes", which a template or --render does not get as booleans. */
+/* Strings such as "no", which a template or --render takes as true. */
 void doubts_of_truth(const struct recipe *recipe, struct document *d);
+/* An unquoted yes or on, which does not equal true. These are common and often harmless, so check
+ * them last, or they would use up DOCUMENT_WARNINGS_MAX. */
+void doubts_of_yes(struct document *d);
 /* Strings such as "{{ base }}/conf", which Ansible would render. */
 void doubts_of_references(const struct recipe *recipe, struct document *d);
 /* Numbers such as 2.0, which jq, j2 and --render get as strings. */

@@ -121,6 +121,7 @@ static enum exit_status render_json(struct renderer *r, const struct inputs *inp
                                   ? render_templates(r, inputs, &input, out, e)
                                   : template_render_command(&input, &out->text, &out->rendered, e);
 
+    doubts_of_yes(input.values);
     show_warnings(r, input.values);
     show_warnings(r, &out->rendered);
     buf_fini(&json);
