@@ -2,7 +2,7 @@
 # suites: slow long
 """One sick member of three harms no client. A row makes a follower or the leader sick in one way (sick_site.py), while all clients run
 (sick_clients.py). A cell is what one client needs in one row. It is met unless it fails in every try, because the clients keep their
-default timeouts, which a stall of this machine can exceed."""
+default timeouts, which a stall of this machine can exceed. But a lost write, or a server that exits unasked, fails the row at once."""
 import argparse
 import json
 import os
@@ -12,7 +12,7 @@ import shutil
 import subprocess
 import sys
 
-from sick_site import WAYS
+from sick_site import STATUS_SERVER_EXITED, WAYS
 
 from lib.harness import Skipped, needs, run
 from lib.loader import LAUNCHER
@@ -52,20 +52,25 @@ def try_row(row, is_etcd):
                           check=False)
     if done.returncode == 77:
         raise Skipped(done.stdout.rpartition("skipped: ")[2].strip())
+    assert done.returncode != STATUS_SERVER_EXITED, "a server has exited unasked\n" + done.stderr
     return json.loads(done.stdout) if done.returncode == 0 else None, done.stderr
 
 
-def case_of(row, options, results):
+def case_of(row, options, results, repeats):
     def case():
         cells = {}
-        for _ in range(options.tries):
+        for number in range(1, options.tries + 1):
             latest, logs = try_row(row, options.etcd)
             for cell, failure in (latest or {}).items():
                 assert options.etcd or not is_data_fault(cell, failure), "%s: %s\n%s" % (cell, failure, logs)
                 cells[cell] = cells.get(cell, failure) and failure
             unexpected = [cell for cell in cells if cells[cell] and not is_listed(row, cell)]
-            if cells and not (any(cells.values()) if options.all else unexpected):
+            to_repeat = list(filter(cells.get, cells)) if options.all else unexpected
+            if cells and not to_repeat or number == options.tries:
                 break
+            reasons = [cell + ": " + cells[cell] for cell in to_repeat] if latest else ["it broke off: " + logs.strip().rpartition("\n")[2]]
+            sys.stdout.write("".join("repeated: %s, try %d: %.600s\n" % (row, number, reason) for reason in reasons))
+            repeats.append(row)
         results.extend(cells.values())
         sys.stdout.write("".join("not met: %s: %s: %.600s\n" % (row, cell, failure) for cell, failure in cells.items() if failure))
         if unexpected or not cells:
@@ -83,11 +88,11 @@ def main():
     parser.add_argument("--etcd", action="store_true", help="members and proxies are etcd's")
     parser.add_argument("--jobs", type=int, default=len(USUAL_ROWS), help="rows at a time")
     parser.add_argument("--tries", type=int, default=3, help="how often a cell must fail")
-    options, results = parser.parse_args(), []
+    options, results, repeats = parser.parse_args(), [], []
     needs("/usr/bin/python3", "curl", "etcd", "etcdctl", "haproxy", "patroni", "strace", "tc")
-    status = run([case_of(row, options, results) for row in ROWS], ROWS if options.all else options.rows, options.jobs)
-    if results:
-        print("%d of %d cells are met" % (results.count(None), len(results)))
+    status = run([case_of(row, options, results, repeats) for row in ROWS], ROWS if options.all else options.rows, options.jobs)
+    if results or repeats:
+        print("%d of %d cells are met; repeated tries: %d" % (results.count(None), len(results), len(repeats)))
     return status
 
 

@@ -5,7 +5,7 @@ import json
 import logging
 import sys
 
-from sick_site import WAYS, Site, frozen
+from sick_site import STATUS_SERVER_EXITED, WAYS, Site, frozen
 
 from lib import threads
 from lib.client import Client
@@ -27,8 +27,8 @@ def check_recovery(site):
              member.try_ask("GET", "/health" if site.is_etcd else "/readyz", timeout=5).status == 200, "it does not serve", RECOVERY_S, 0.5)
 
 
-def run_row(way, role, is_etcd):
-    with Site(is_etcd) as site:
+def run_row(site, way, role):
+    with site:
         site.start()
         if way.prepare:
             way.prepare(site)
@@ -43,10 +43,19 @@ def run_row(way, role, is_etcd):
         return cells
 
 
-if __name__ == "__main__":
+def main():
     logging.disable()
     atexit.unregister(threads.end_all)  # Patroni has a thread that cannot be ended
+    site = Site("--etcd" in sys.argv)
     try:
-        print(json.dumps(run_row(WAYS[sys.argv[1]], sys.argv[2], "--etcd" in sys.argv)))
+        print(json.dumps(run_row(site, WAYS[sys.argv[1]], sys.argv[2])))
     except Impossible as why:
         raise Skipped(str(why)) from None
+    finally:
+        if site.exits:  # whatever else has failed is probably a consequence
+            print(*site.exits, sep="\n", file=sys.stderr)
+            sys.exit(STATUS_SERVER_EXITED)
+
+
+if __name__ == "__main__":
+    main()

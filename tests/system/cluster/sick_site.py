@@ -17,6 +17,8 @@ from lib.member import Etcd, EtcdProxy, Member, Proxy, free_url
 from system.cluster.applied_note import write_and_note
 from system.cluster.small_disk import Filler
 
+STATUS_SERVER_EXITED = 3  # of sick_row.py
+
 HAPROXY = """global
     maxconn 100
     nbthread 1
@@ -36,6 +38,7 @@ class Site(Lan):
     def __init__(self, is_etcd):
         super().__init__()
         self.is_etcd = is_etcd
+        self.exits = []  # a sentence for each server that has exited unasked
 
     def start(self):
         self.connect()
@@ -49,9 +52,14 @@ class Site(Lan):
             self.callback(self.end, m)
         self.cluster.start()
 
+    def note_exit(self, server):
+        """etcd exits at some of the faults, but copse must not."""
+        if server.process and not server.is_running() and not self.is_etcd:
+            self.exits.append("%s has exited with status %d:\n%s" % (server.url, server.process.returncode, server.log()[-3000:]))
+
     def end(self, m):
-        """etcd exits at some of the faults. If copse has exited, the cluster reports that."""
-        if m.is_running() or self.is_etcd and m.process:
+        self.note_exit(m)
+        if m.process:
             m.kill()
 
     def choose(self, role):
@@ -67,6 +75,7 @@ class Site(Lan):
         while True:
             with contextlib.ExitStack() as stack:
                 proxy = stack.enter_context((EtcdProxy if self.is_etcd else Proxy)(of=self.cluster.all))
+                stack.callback(self.note_exit, proxy)
                 if proxy.own_id() == self.sick.own_id():
                     self.push(stack.pop_all())
                     return proxy.url
@@ -139,20 +148,20 @@ def fork_history(site):
         raise Skipped("etcd excludes no member")
     members = site.cluster.all
     for m in members:
-        m.kill()
+        site.end(m)
         shutil.copytree(m.data, m.data + ".main")
     site.cluster.start()
     for m in members:
         write_and_note(m, "/forked")
     for m in members:
-        m.kill()
+        site.end(m)
         m.data += ".main"
     site.cluster.start()
 
 
 @contextlib.contextmanager
 def excluded(site):
-    site.sick.kill()
+    site.end(site.sick)
     site.sick.data = site.sick.data.removesuffix(".main")
     site.cluster.launch(site.sick)
     site.sick.logs("member.excluded")
@@ -183,7 +192,7 @@ def bad_link(site, outgoing=True, incoming=True, queue_bytes=0):
 @contextlib.contextmanager
 def restarted_while_cut_off(site):
     with bad_link(site):
-        site.sick.kill()
+        site.end(site.sick)
         site.cluster.launch(site.sick)
         yield
 
