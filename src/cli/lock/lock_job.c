@@ -73,19 +73,32 @@ static bool are_in_foreground(const struct lock_job *job)
     return getpgrp() != 0 || read(job->terminal, &none, 0) == 0 || errno != EIO;
 }
 
-/* Stops us, and on a terminal the rest of our process group, as Ctrl-Z would have done. */
-static void stop_with_job(struct lock_job *job)
+/* After `bg`, or once our caller has ended, the terminal belongs to the user's shell, which would
+ * exit if it lost it. A group that has ended is one to which the job has passed the terminal on. */
+static void take_terminal_back(const struct lock_job *job)
+{
+    if (!job->has_terminal)
+        return;
+
+    pid_t owner = tcgetpgrp(job->terminal);
+
+    if (owner == job->pid || (owner > 1 && kill(-owner, 0) != 0 && errno == ESRCH))
+        set_foreground(job, getpgrp());
+}
+
+/* Stops us, and on a terminal the rest of our process group, with the signal that has stopped the
+ * command. From that signal, an outer `lock` learns whether we need the terminal. */
+static void stop_with_job(struct lock_job *job, int sig)
 {
     sigset_t stop;
 
     signal_all(job, SIGSTOP);
     job->is_stopped = true;
     sigemptyset(&stop);
-    sigaddset(&stop, SIGTSTP);
-    if (job->has_terminal)
-        set_foreground(job, getpgrp());
+    sigaddset(&stop, sig);
+    take_terminal_back(job);
     sigprocmask(SIG_UNBLOCK, &stop, NULL);
-    (void)kill(job->terminal >= 0 ? 0 : getpid(), SIGTSTP);
+    (void)kill(job->terminal >= 0 ? 0 : getpid(), sig);
     sigprocmask(SIG_BLOCK, &stop, NULL);
     if (job->has_terminal && are_in_foreground(job))
         set_foreground(job, job->pid);
@@ -95,12 +108,14 @@ static void stop_with_job(struct lock_job *job)
 
 static void on_command_stopped(struct lock_job *job, int sig)
 {
-    if ((sig == SIGTTIN || sig == SIGTTOU) && are_in_foreground(job)) {
+    /* An outer `lock` continues the command too, so it can ask again while we hand over. */
+    if ((sig == SIGTTIN || sig == SIGTTOU) &&
+        (are_in_foreground(job) || (job->has_terminal && tcgetpgrp(job->terminal) == job->pid))) {
         job->has_terminal = job->is_stopped = true;
         interrupt_witness_start(&job->witness, job->pid);
         set_foreground(job, job->pid);
     } else if (sig != SIGSTOP) {
-        stop_with_job(job);
+        stop_with_job(job, sig);
     }
 }
 
@@ -193,6 +208,12 @@ int lock_job_start(struct lock_job *job, const char *const *command)
      * it does if our group has no number, since we cannot take the terminal back then. */
     job->has_terminal = getpgrp() != 0 && are_in_foreground(job) && isatty(STDIN_FILENO) != 0 &&
                         isatty(STDOUT_FILENO) != 0;
+    /* These signals are that demand, but a shell's $(...) leaves them ignored. After $(... &) our
+     * caller has gone, and the shell, whose group we share, must keep its terminal. */
+    if (are_in_foreground(job) && getsid(getppid()) == getsid(0)) {
+        signal(SIGTTIN, SIG_DFL);
+        signal(SIGTTOU, SIG_DFL);
+    }
 
     const struct program program = {.command = command,
                                     .has_own_group = true,
@@ -218,8 +239,7 @@ bool lock_job_is_over(const struct lock_job *job)
 
 void lock_job_fini(struct lock_job *job)
 {
-    if (job->has_terminal)
-        set_foreground(job, getpgrp());
+    take_terminal_back(job);
     if (job->terminal >= 0)
         close(job->terminal);
     if (job->signals >= 0)

@@ -16,7 +16,7 @@ struct lock_job {
     pid_t pid;           /* of the command and its process group */
     int signals;         /* readable: call lock_job_read_signals */
     int terminal;        /* or -1 */
-    bool has_terminal;   /* the process group is in the foreground */
+    bool has_terminal;   /* the process group gets it while we are in the foreground */
     bool had_children;   /* we inherited children, which are no part of the job */
     bool is_stopped;     /* until lock_job_continue */
     bool is_signalled;   /* the command was sent a signal, or died of one */

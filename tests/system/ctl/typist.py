@@ -9,7 +9,7 @@ import termios
 
 from lib.harness import Skipped, wait_for
 
-CTRL_C, CTRL_D, ERASE = "\x03", "\x04", "\x7f"
+CTRL_C, CTRL_D, CTRL_Z, ERASE = "\x03", "\x04", "\x1a", "\x7f"
 
 
 class Typist:
