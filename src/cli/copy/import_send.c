@@ -17,8 +17,9 @@
 #include <stdio.h>
 
 #define CONNECTIONS_MAX 256 /* writes that arrive together share a disk write */
-/* Of values under way. Servers refuse requests when all bodies together are too large. */
-#define SENT_BYTES_MAX ((size_t)16 << 20)
+/* Of values and batches under way. Between the members, heartbeats and the renewals of locks wait
+ * behind them. A larger value is sent alone, and the last batch may end beyond the limit. */
+#define SENT_BYTES_MAX ((size_t)1 << 20)
 /* No key is written when its directory is about to expire. The write could come after that, and
  * create the directory anew, without an expiration. */
 #define DIR_EXPIRY_MARGIN_NS (2 * NS_PER_S)
@@ -35,7 +36,7 @@ struct sender {
     struct import_counts *counts;
     struct progress_line progress;
     size_t done, all;                           /* steps */
-    size_t sent_bytes;                          /* of steps that are under way */
+    size_t sent_bytes;                          /* see SENT_BYTES_MAX */
     struct plan_step *retries[CONNECTIONS_MAX]; /* refused with 503 */
     size_t retry_count;
     unsigned pauses; /* since the last step was done */
@@ -298,7 +299,7 @@ static bool has_room(const struct sender *s, const struct plan_step *step)
 
 struct batch {
     struct plan_step *steps[BATCH_STEPS];
-    size_t count;
+    size_t count, body_bytes;
 };
 
 static bool fits_a_batch(const struct plan_step *step)
@@ -347,6 +348,8 @@ static bool begin_batch(struct sender *s, const struct plan_list *l, size_t *nex
         return false;
     buf_printf(body, "],\"if\":[%s]}", buf_cstr(&conditions));
     buf_fini(&conditions);
+    batch.body_bytes = body->len;
+    s->sent_bytes += batch.body_bytes;
     exchange->user = mem_dup(&batch, sizeof(batch));
     send_request(s, exchange, request);
     return true;
@@ -372,6 +375,7 @@ static bool finish_batch(struct sender *s, struct http_exchange *exchange)
         fail_with(s, batch->steps[0], rc, &exchange->fail);
     }
     progress_line_update(&s->progress, s->done, s->all);
+    s->sent_bytes -= batch->body_bytes;
     mem_free(batch);
     return status == 200;
 }
@@ -395,7 +399,8 @@ static void send_batches(struct sender *s, const struct plan_list *l)
     size_t next = 0, running = 0;
 
     while (more || running > 0) {
-        if (more && running < BATCHES_MAX && http_many_idle(s->many) != NULL) {
+        if (more && running < BATCHES_MAX && s->sent_bytes < SENT_BYTES_MAX &&
+            http_many_idle(s->many) != NULL) {
             more = begin_batch(s, l, &next);
             running += more;
         } else {

@@ -206,6 +206,28 @@ def test_many_keys_go_in_transactions():
         assert (counts(out)["deleted"], requests.count("-X POST"), list(shown(m))) == (301, 3, ["/"]), out
 
 
+def test_little_is_under_way():
+    """More would hold up the heartbeats and locks of a cluster with slow links. A larger value goes alone."""
+    def slow_link(request):
+        if request.body:
+            under_way.append(len(request.body))
+            moments.append(under_way.copy())
+            wait_for(lambda: len(moments) > 1, "the client sends one write at a time")
+            time.sleep(0.2)
+            under_way.remove(len(request.body))
+        response = server.ask(request.command, request.path, request.body or None, dict(request.headers))
+        request.reply(response.status, response.text)
+
+    for sizes in [20000] * 200, [300000] * 14:  # in transactions, and one by one
+        sizes[len(sizes) // 2] = 3 << 20
+        text = "".join('{"key":"/%03d","value":"%s"}' % (n, "v" * size) for n, size in enumerate(sizes))
+        under_way, moments = [], []
+        with Member() as server, Mock(slow_link) as mock:
+            client(mock.url, *PATIENT, "import", text=text)
+            assert [len(node["value"]) for node in server.node("/?sorted=true")["nodes"]] == sizes
+        assert max(sum(bodies) for bodies in moments if len(bodies) > 1) < 1200000
+
+
 def test_the_past_is_exported():
     """Also after backup and restore."""
     with Member() as m:
