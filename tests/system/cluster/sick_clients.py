@@ -6,6 +6,7 @@ import json
 import os
 import re
 import subprocess
+import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -19,7 +20,7 @@ from lib.harness import wait_for
 from lib.loop import Loop, looping
 from lib.member import environment
 
-# In seconds after the fault.
+# In seconds after the fault, or after the member has noticed it: see SlowFollowerClients.
 SETTLED_S = 30  # new requests must succeed from here on
 OBSERVED_S = 42  # no more requests are begun
 CAUGHT_UP_S = 60  # running watches have shown a new value
@@ -49,6 +50,18 @@ def failure_of(function):
     except Exception as e:  # each client has its own
         return " ".join((str(e) or repr(e)).split())
     return None
+
+
+def check_results(results):
+    """RESULTS are those of failure_of."""
+    failures = list(filter(None, results))
+    assert not failures, "%d of %d: %s" % (len(failures), len(results), failures[0])
+
+
+def check_stored_once(acknowledged, directory):
+    stored = collections.Counter(node["value"] for node in directory.get("nodes", []))
+    doubled, lost = sum(stored.values()) - len(stored), len(set(acknowledged) - set(stored))
+    assert not doubled and not lost, "%d doubled, %d lost" % (doubled, lost)
 
 
 class Clients:
@@ -124,8 +137,7 @@ class Clients:
 
         def check():
             thread.join()
-            failures = list(filter(None, results or [failure_of(request)]))
-            assert not failures, "%d of %d: %s" % (len(failures), len(results) or 1, failures[0])
+            check_results(results or [failure_of(request)])
         self.cells[cell] = check
         return thread
 
@@ -147,18 +159,15 @@ class Clients:
 
         def check_once():
             writer.join()
-            wanted = set(acknowledged)
-            stored = collections.Counter(node["value"] for node in self.committed("/posts/" + name).get("nodes", []))
-            doubled, lost = sum(stored.values()) - len(stored), len(wanted - set(stored))
-            assert not doubled and not lost, "%d doubled, %d lost" % (doubled, lost)
+            check_stored_once(list(acknowledged), self.committed("/posts/" + name))
         self.add_reader(name + " reads", lambda: get("/clock"))
         writer = self.add_requests(name + " writes", write)
         self.cells[name + " writes once"] = check_once
 
-    def committed(self, key):
+    def committed(self, key, member=None):
         """The node as the cluster has it, or {}."""
         def ask():
-            response = self.site.witness.try_ask("GET", "/v2/keys%s?quorum=true" % key, timeout=GIVE_UP_S)
+            response = (member or self.site.witness).try_ask("GET", "/v2/keys%s?quorum=true" % key, timeout=GIVE_UP_S)
             return response.status in (200, 404) and response.json
         return wait_for(ask, "the cluster does not respond").get("node", {})
 
@@ -238,7 +247,7 @@ class Clients:
 
         def step():
             began = time.monotonic()
-            if failure := failure_of(keep_leading):
+            if (failure := failure_of(keep_leading)) and self.counts_patroni_call(began):
                 failures.append("after %.0f s: %s" % (max(self.age_s(), 0), failure))
             return began + settings["loop_wait"] - time.monotonic()
         thread = self.repeat(step, delay_s)
@@ -249,13 +258,75 @@ class Clients:
             assert self.committed(dcs.leader_path).get("createdIndex") == created, "the key has expired"
         self.cells[cell] = check
 
+    def begin_counting(self):
+        self.fault_at = time.monotonic()
+
+    def counts_patroni_call(self, _began):
+        return True
+
+    def cells_after_recovery(self):
+        return {}
+
     def observe(self, fault):
         """Runs all clients during the FAULT. Returns for each cell why it has failed, or None."""
         self.site.callback(self.is_over.set)
         for thread in self.threads:
             thread.start()
         with fault, ThreadPoolExecutor(len(self.cells)) as pool:
-            self.fault_at = time.monotonic()
+            self.begin_counting()
             time.sleep(OBSERVED_S)
             self.is_over.set()
             return dict(zip(self.cells, pool.map(failure_of, self.cells.values())))
+
+
+class SlowFollowerClients(Clients):
+    """A follower learns of its lag from reports that share its overloaded link, so nothing limits how long that takes. The time for
+    its clients therefore begins when it logs member.late. The sound members must serve all the time."""
+
+    def __init__(self, site, way, responds):
+        super().__init__(site, way, responds)
+        self.first_terms, self.acknowledged = self.terms(), []
+        for number, member in enumerate(site.sound, 1):
+            self.add_sound_member("sound member %d" % number, Client(member.url))
+
+    def terms(self):
+        return [m.ask("GET", "/v2/keys/clock").headers["X-Raft-Term"] for m in self.site.cluster.all]
+
+    def add_sound_member(self, cell, member):
+        results = []
+
+        def write_and_read():
+            value = "%s-%d" % (member.address[0], len(results))
+            written = member.ask("POST", "/v2/keys/posts/sound", "value=" + value, timeout=GIVE_UP_S)
+            assert written.status == 201
+            self.acknowledged.append(value)
+            assert member.ask("GET", "/v2/keys%s?quorum=true" % written.json["node"]["key"], timeout=GIVE_UP_S).status == 200
+
+        def step():
+            results.append(failure_of(write_and_read))
+            return 1
+        thread = self.repeat(step, 0)
+
+        def check():
+            thread.join()
+            check_results(results)
+        self.cells[cell] = check
+
+    def begin_counting(self):
+        if not self.site.is_etcd:
+            began = time.monotonic()
+            self.site.sick.logs("member.late")
+            print("member.late came after %.0f s" % (time.monotonic() - began), file=sys.stderr)
+        super().begin_counting()
+
+    def counts_patroni_call(self, began):
+        return began >= self.fault_at
+
+    def cells_after_recovery(self):
+        def check_term():
+            assert self.terms() == self.first_terms
+
+        def check_writes():
+            for m in self.site.cluster.all:
+                check_stored_once(self.acknowledged, self.committed("/posts/sound", m))
+        return {"the term stays": check_term, "all members have all writes": check_writes}

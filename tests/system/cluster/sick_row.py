@@ -5,7 +5,7 @@ import json
 import logging
 import sys
 
-from sick_site import STATUS_SERVER_EXITED, WAYS, Site, frozen
+from sick_site import STATUS_SERVER_EXITED, WAYS, Site, frozen, slow_link
 
 from lib import threads
 from lib.client import Client
@@ -13,7 +13,7 @@ from lib.harness import Skipped, wait_for
 from lib.lan import Impossible
 
 try:
-    from sick_clients import Clients, failure_of
+    from sick_clients import Clients, SlowFollowerClients, failure_of
 except ModuleNotFoundError as missing:
     raise Skipped(str(missing)) from None
 
@@ -33,11 +33,13 @@ def run_row(site, way, role):
         if way.prepare:
             way.prepare(site)
         site.choose(role)
-        clients = Clients(site, way, responds=way.fault is not frozen)
+        kind = SlowFollowerClients if way.fault is slow_link and role == "follower" else Clients
+        clients = kind(site, way, responds=way.fault is not frozen)
         assert (site.cluster.leader() is site.sick) == (role == "leader"), "an election came before the fault"
         cells = clients.observe(way.fault(site))
         if not way.is_final:
             cells["serves again"] = failure_of(lambda: check_recovery(site))
+            cells.update((cell, failure_of(check)) for cell, check in clients.cells_after_recovery().items())
         for m in site.cluster.all:
             print("---- %s%s\n%s" % (m.name, " (sick)" if m is site.sick else "", m.log()[-3000:]), file=sys.stderr)
         return cells
