@@ -3,12 +3,12 @@
 #include "base/env.h"
 #include "base/err.h"
 #include "cli/lock/commands.h"
-#include "client/common/fence.h"
-#include "client/common/fetch_tree.h"
-#include "client/program/program.h"
-#include "client/lease/lease.h"
 #include "cli/lock/lock_job.h"
 #include "cli/lock/wait_for_lock.h"
+#include "client/common/fence.h"
+#include "client/common/fetch_tree.h"
+#include "client/lease/lease.h"
+#include "client/program/program.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -81,7 +81,11 @@ static void wait_for_events(struct holder *h)
 /* 0, or errno if the command could not be started. */
 static int hold(struct holder *h, const char *const *command)
 {
-    int errnum = lock_job_start(&h->job, command);
+    bool is_nested = fence_is_set();
+
+    fence_add(buf_as_span(&h->lease->key), h->lease->created_index);
+
+    int errnum = lock_job_start(&h->job, command, is_nested);
 
     h->timer = lease_timer_open();
     while (errnum == 0 && !lock_job_is_over(&h->job)) {
@@ -149,9 +153,6 @@ static enum exit_status run_with(struct session *s, const struct opts *o, struct
     const char *const *command = o->args + 1;
     uint64_t until_ns = lease_clock_ns() + (uint64_t)opts_int(o, "at-least");
     struct holder h = {.lease = l, .debug = s->client.debug};
-
-    fence_add(buf_as_span(&l->key), l->created_index);
-
     int errnum = hold(&h, command);
     bool has_succeeded = errnum == 0 && h.job.status == 0;
     bool held = give_back(s, o, l, has_succeeded ? until_ns : 0, h.lost);

@@ -86,19 +86,24 @@ static void take_terminal_back(const struct lock_job *job)
         set_foreground(job, getpgrp());
 }
 
-/* Stops us, and on a terminal the rest of our process group, with the signal that has stopped the
- * command. From that signal, an outer `lock` learns whether we need the terminal. */
+/* Stops us with the signal that has stopped the command, from which an outer `lock` learns whether
+ * we need the terminal. On a terminal, the rest of our process group stops too. Without an outer
+ * `lock` it gets SIGTSTP, because programs such as timeout(1) ignore SIGTTIN and SIGTTOU. */
 static void stop_with_job(struct lock_job *job, int sig)
 {
     sigset_t stop;
 
     signal_all(job, SIGSTOP);
     job->is_stopped = true;
+    take_terminal_back(job);
+    (void)kill(getpid(), sig);
+    if (job->terminal >= 0)
+        (void)kill(0, job->is_nested ? sig : SIGTSTP);
     sigemptyset(&stop);
     sigaddset(&stop, sig);
-    take_terminal_back(job);
     sigprocmask(SIG_UNBLOCK, &stop, NULL);
-    (void)kill(job->terminal >= 0 ? 0 : getpid(), sig);
+    sigaddset(&stop, SIGTSTP); /* in case we ignore `sig`; otherwise SIGCONT has discarded it */
+    sigprocmask(SIG_UNBLOCK, &stop, NULL);
     sigprocmask(SIG_BLOCK, &stop, NULL);
     if (job->has_terminal && are_in_foreground(job))
         set_foreground(job, job->pid);
@@ -186,12 +191,13 @@ void lock_job_read_signals(struct lock_job *job)
 
 /* ---- start and end ---- */
 
-int lock_job_start(struct lock_job *job, const char *const *command)
+int lock_job_start(struct lock_job *job, const char *const *command, bool is_nested)
 {
     sigset_t handled, blocked;
 
     *job = (struct lock_job){.terminal = open("/dev/tty", O_RDWR | O_NONBLOCK | O_CLOEXEC),
-                             .had_children = has_child(P_ALL, 0)};
+                             .had_children = has_child(P_ALL, 0),
+                             .is_nested = is_nested};
     program_fatal_signals(&handled);
     sigaddset(&handled, SIGCHLD);
     sigaddset(&handled, SIGTSTP);

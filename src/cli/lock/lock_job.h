@@ -18,6 +18,7 @@ struct lock_job {
     int terminal;        /* or -1 */
     bool has_terminal;   /* the process group gets it while we are in the foreground */
     bool had_children;   /* we inherited children, which are no part of the job */
+    bool is_nested;      /* we run under another lock */
     bool is_stopped;     /* until lock_job_continue */
     bool is_signalled;   /* the command was sent a signal, or died of one */
     int end_signal;      /* the last one that the whole job got, or 0 */
@@ -29,7 +30,7 @@ struct lock_job {
 };
 
 /* Returns 0 or an errno. Call lock_job_fini in both cases. */
-int lock_job_start(struct lock_job *job, const char *const *command) CP_MUST_CHECK;
+int lock_job_start(struct lock_job *job, const char *const *command, bool is_nested) CP_MUST_CHECK;
 /* Passes signals on. Ctrl-Z stops the job and then us, inside this call. The job stays stopped
  * when we go on, because the lock may have expired. */
 void lock_job_read_signals(struct lock_job *job);

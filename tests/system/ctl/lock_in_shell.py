@@ -85,6 +85,14 @@ def test_a_question_in_the_background_waits_for_fg(shell):
     shell.types("jobs -l\n").sees("Stopped (tty input)").enters("fg").sees("waits; asks").types("ann\n").sees("hello ann")
 
 
+def test_the_whole_line_stops_if_its_job_needs_the_terminal(shell):
+    """In each line, one process does not stop at SIGTTOU. The shell would take the line for running, and `fg` would not continue it."""
+    for line in ("timeout 900 lock /a -- sh -c 'waits; asks-quietly'",
+                 "lock /a -- sh -c 'waits; asks-quietly' | lock /b -- cat",
+                 "(trap '' TTOU; lock /a -- env --default-signal sh -c 'waits; asks-quietly')"):
+        shell.enters(line + " &").sees("waiting").ends_the_wait().sees("Stopped").types("fg\n").answers()
+
+
 def test_the_caller_ends_first(shell):
     shell.enters("sh -c 'echo $$ >caller; lock /a -- waits; :'").sees("waiting")
     os.kill(int((shell.dir / "caller").read_text()), signal.SIGKILL)
@@ -105,6 +113,7 @@ def test_the_terminal_comes_back_from_a_group_that_has_ended(shell):
 def test_a_job_within_two_locks_asks(shell):
     for job in QUESTIONS:
         shell.enters("lock /a -- lock /b -- %s | cat" % job).answers()
+        shell.enters("lock /a -- sh -c 'lock /b -- %s; :' | cat" % job).answers()
 
 
 def test_a_job_in_a_command_substitution_asks(shell):
