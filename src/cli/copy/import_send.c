@@ -19,7 +19,7 @@
 #define CONNECTIONS_MAX 256 /* writes that arrive together share a disk write */
 /* Of values and batches under way. Between the members, heartbeats and the renewals of locks wait
  * behind them. A larger value is sent alone, and the last batch may end beyond the limit. */
-#define SENT_BYTES_MAX ((size_t)1 << 20)
+#define SENT_BYTES_MAX ((size_t)2 << 20)
 /* No key is written when its directory is about to expire. The write could come after that, and
  * create the directory anew, without an expiration. */
 #define DIR_EXPIRY_MARGIN_NS (2 * NS_PER_S)

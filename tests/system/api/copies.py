@@ -218,14 +218,14 @@ def test_little_is_under_way():
         response = server.ask(request.command, request.path, request.body or None, dict(request.headers))
         request.reply(response.status, response.text)
 
-    for sizes in [20000] * 200, [300000] * 14:  # in transactions, and one by one
+    for sizes in [20000] * 250, [300000] * 20:  # in transactions, and one by one
         sizes[len(sizes) // 2] = 3 << 20
         text = "".join('{"key":"/%03d","value":"%s"}' % (n, "v" * size) for n, size in enumerate(sizes))
         under_way, moments = [], []
         with Member() as server, Mock(slow_link) as mock:
             client(mock.url, *PATIENT, "import", text=text)
             assert [len(node["value"]) for node in server.node("/?sorted=true")["nodes"]] == sizes
-        assert max(sum(bodies) for bodies in moments if len(bodies) > 1) < 1200000
+        assert max(sum(bodies) for bodies in moments if len(bodies) > 1) < 2400000
 
 
 def test_the_past_is_exported():
