@@ -119,6 +119,7 @@ def test_what_the_page_cannot_carry_gets_a_command():
             assert '"exported"' in paste(page.wait("document.querySelector('dialog p')?.textContent"))
             look_at(page, "download")
             page.press("Escape")
+            settle(page)
         for action in COMMANDS:
             paste(copy(page, action, source, "/" + action))
             assert server.ask("GET", "/v2/keys/%s/k?raw" % action).body == b"\xff"

@@ -146,6 +146,16 @@ def test_tab_indents_and_keeps_the_selection():
             assert node["value"] == indent + value.replace("b", indent + "b") and node["ttl"] > 60
 
 
+def test_tab_indents_a_long_selection_in_one_step():
+    with Member() as server:
+        put(server, "/k", "line\n" * 300)
+        with Tab(server, "#/k") as page:
+            page.click("button.edit")
+            page.run(TEXT + ".select(); window.steps = 0; addEventListener('input', () => steps++)")
+            page.press("Tab")
+            assert page.run(f"[steps, {TEXT}.value]") == [1, "  line\n" * 300]
+
+
 def test_times_are_understood_or_refused():
     with Member() as server:
         put(server, "/k", "v")
@@ -153,14 +163,14 @@ def test_times_are_understood_or_refused():
             for text, seconds in ("24h", 86400), ("0", 0), (" 9000 ", 9000), ("1d 12h", 129600), ("1.1h", 3960), ("0s", 0), ("2w", 1209600):
                 page.click("button.edit")
                 retype(page, "input.time", text)
-                page.press("s", CTRL)
+                page.press("Enter", CTRL)
                 assert settle(page) is None
                 assert seconds * 0.9 <= server.node("/k").get("ttl", 0) <= seconds, text
             page.click("button.edit")
             index = server.index()
             for text in "-1", "1e3", "5 months", "1M", "1h30", "1,5h", "0.4", "1ms", "1500ms", "9" * 400, "soon", " ":
                 retype(page, "input.time", text)
-                page.press("s", CTRL)
+                page.press("Enter", CTRL)
                 assert settle(page).startswith("Not saved.") and server.index() == index, text
 
 
@@ -170,14 +180,14 @@ def test_names_are_understood_or_refused():
         with Tab(server, "#/d/%20old%20/k%20") as page:
             page.click("button.edit")
             page.type("2")
-            page.press("s", CTRL)
+            page.press("Enter", CTRL)
             assert settle(page) is None and nodes_of(server)["d/ old /k "]["value"] == "v2"
             for text, key in ((" /d/a b ", "d/a b"), ("d/ old /new", "d/ old /new"), ("/d /k", None), ("/d/ k", None), ("/d/e /", None),
                               ("/d/../k", None), ("/d/.", None)):
                 before = set(nodes_of(server))
                 go(page, "new")
                 retype(page, "input.name", text)
-                page.press("s", CTRL)
+                page.press("Enter", CTRL)
                 assert bool(settle(page)) == (key is None), text
                 assert set(nodes_of(server)) - before == {key} - {None}, text
 

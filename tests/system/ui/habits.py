@@ -209,6 +209,32 @@ def tab_and_space_in_one_line(p):
         p.check()
 
 
+def held_tab_from_elsewhere(p):
+    p.begin()
+    p.page.run("document.querySelector('a.back').focus()")
+    p.page.press("Tab", repeats=3)
+    p.finish()
+
+
+def saving_and_typing_on(p):
+    """Outside the editor, Delete and Enter would delete the key."""
+    key, = p.action.effect
+    p.begin()
+    retype(p.page, "textarea", "one")
+    for value in "one", "one\nn":
+        p.keys[key] = value
+        p.page.press("s", CTRL)
+        p.check()
+        for typed in "Delete", "Enter", "n":
+            p.page.press(typed)
+        p.check()
+    p.keys[key] += "\nn"
+    p.page.press("s", CTRL)
+    assert p.check().startswith("Saved.")
+    p.page.press("Escape")
+    assert p.check() is None and p.page.run("location.hash") == "#/" + key
+
+
 def input_method(p):
     p.begin()
     for key, modifiers in ("Enter", 0), ("Enter", CTRL), ("Escape", 0):
@@ -233,6 +259,7 @@ def back(p, how="history.back()"):
     p.leave(how)
     if not p.has_dialog:
         p.page.click("#unsaved a")
+        p.page.wait("document.activeElement.matches('textarea')")
     p.finish()
 
 
@@ -427,9 +454,9 @@ HABITS = (second_click, repeated_key, held_key, tab_and_space, input_method, typ
           another_key, another_key_while_slow, reload, reload_while_slow, cancel, lost_response, no_response, no_response_to_the_read,
           colleague_writes, colleague_deletes, colleague_writes_meanwhile, colleague_deletes_meanwhile)
 MORE = {
-    "save": (*HABITS, tab_and_space_in_one_line, selecting_a_word),
+    "save": (*HABITS, tab_and_space_in_one_line, held_tab_from_elsewhere, saving_and_typing_on, selecting_a_word),
     "rename": HABITS,
-    "create": (another_key_while_slow,),
+    "create": (another_key_while_slow, saving_and_typing_on),
     "overwrite": (typing_after_a_conflict, only_the_keyboard, colleague_writes_meanwhile),
     "delete": (held_key, dialog_under_the_pointer, slow_next_key, colleague_writes),
     "delete_directory": (colleague_adds, colleague_replaces, heartbeat, slow_dialog),

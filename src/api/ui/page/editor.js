@@ -1,5 +1,5 @@
 /* The editor of a value. Save never overwrites a change by somebody else. */
-import {WAITING, address, el, json, markLineEnd} from './base.js';
+import {VALUE_LENGTH, WAITING, address, el, json, markLineEnd} from './base.js';
 import {confirmed, writeIfUnchanged} from './consent.js';
 import {isSaveKey} from './gestures.js';
 import {differences} from './history.js';
@@ -9,6 +9,8 @@ import {pullersSection} from './rollout.js';
 import {whileLocked} from './running.js';
 import {handleTab, withLineNumbers} from './text_area.js';
 import {find, readFacts, receive, secondsLeft} from './tree.js';
+
+const SAVED = 'Saved. Esc closes the editor.';
 
 /* A text area turns every line end into LF. That can be undone only if all were CRLF. */
 const hasOnlyCrlf = value => value.includes('\r\n') && !/\r(?!\n)|(?<!\r)\n/.test(value);
@@ -21,7 +23,7 @@ function explainConflict(seen, now) {
 }
 
 /* SEEN is the value as it was shown. Without it, KEY is the directory for a new key.
- * CLOSE gets the key if it was saved. */
+ * CLOSE gets the key, unless it is new and was never saved. */
 export function newEditor(key, seen, close) {
 	const isNew = !seen, {expires} = find(key) ?? {};
 	const lineEnd = hasOnlyCrlf(seen?.value ?? '') ? '\r\n' : '\n';
@@ -36,7 +38,7 @@ export function newEditor(key, seen, close) {
 		isNew && el('p.hint', 'A name that ends with / creates a directory.'), notice, offer, diff,
 		el('div.sides', el('h2', 'On the server'), theirs, el('h2', 'Yours'), withLineNumbers(text)),
 		el('div.line', el('label', 'Expires in', ttl),
-			el('button.main', {title: 'Ctrl+S or Ctrl+Enter', onclick: () => save(seen)}, 'Save'),
+			el('button.main', {title: 'Ctrl+Enter, or Ctrl+S to go on editing', onclick: () => save(seen)}, 'Save'),
 			el('button.cancel', {title: 'Esc', onclick: cancel}, 'Cancel'),
 			el('span.hint.shortcuts', 'Tab indents, and Shift+Tab leaves the text.')));
 	const typedValue = () => text.value.replaceAll('\n', lineEnd);
@@ -48,14 +50,10 @@ export function newEditor(key, seen, close) {
 	if (!isNew && expires) ttl.value = `${secondsLeft({expires}) || 1}s`;
 	handleTab(text, ttl);
 	ttl.oninput = () => { hasNewTtl = true; };
-	name.oninput = () => {
-		conflict = null;
-		sent = [];
-		notice.textContent = '';
-		element.classList.remove('conflict');
-	};
+	name.oninput = () => startFrom(null);
 	element.oninput = () => {
 		hasChanged = true;
+		if (notice.textContent === SAVED) notice.textContent = 'Changed since you saved.';
 		if (conflict) drawDiff();
 	};
 	element.onkeydown = event => {
@@ -63,22 +61,38 @@ export function newEditor(key, seen, close) {
 		event.preventDefault(); // the key would also answer the dialog that opens
 		if (element.ariaBusy) return;
 		if (event.key === 'Escape') cancel();
-		else save(seen);
+		else save(seen, event.key !== 'Enter');
 	};
 
+	function startFrom(value) {
+		seen = value;
+		conflict = null;
+		sent = [];
+		notice.textContent = '';
+		element.classList.remove('conflict');
+	}
+
+	/* People type on after Ctrl+S, and outside the editor, their keys would be shortcuts. */
+	function goOnEditing(index) {
+		startFrom({value: typedValue().slice(0, VALUE_LENGTH), index});
+		hasChanged = false;
+		notice.textContent = SAVED;
+	}
+
 	async function cancel() {
-		if (!hasChanged || await confirmed('Discard your changes?', 'Discard')) close();
+		if (!hasChanged || await confirmed('Discard your changes?', 'Discard')) close(seen ? key : undefined);
 	}
 
 	/* REPLACED is the value that the user means to replace. */
-	async function save(replaced) {
+	async function save(replaced, staysOpen) {
 		const warning = replaced && jsonWarning(replaced.value, text.value);
 		if (warning && !await confirmed(warning, 'Save anyway')) return;
 		notice.textContent = WAITING;
 		try {
 			const event = await whileLocked(element, () => write(replaced));
 			receive(event);
-			close(event.node.key);
+			if (staysOpen && !event.node.dir) goOnEditing(event.node.modifiedIndex);
+			else close(event.node.key);
 		} catch (error) {
 			if ('now' in error) showConflict(error);
 			else notice.textContent = error.isUncertain ? error.message : `Not saved. ${error.message}`;

@@ -33,7 +33,7 @@ function mayRepeat(event) {
 	const beganInText = firstKeyTarget?.matches('textarea');
 	if (key === 'Escape' || isSaveKey(event)) return false;
 	if (key === 'Enter' && !beganInText) return false;
-	if (/^(Tab|Arrow|Page)/.test(key) && !beganInText) return true;
+	if (/^(Tab|Arrow|Page)/.test(key) && !beganInText) return !target.matches('textarea');
 	return target === firstKeyTarget;
 }
 

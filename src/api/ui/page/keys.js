@@ -42,12 +42,15 @@ export function drawUnsaved() {
 export async function showKey(newKey) {
 	isLeaving = false;
 	const near = find(key) ?? top;
-	if (newKey !== key && !editors.get(key)?.isUnsaved()) editors.delete(key);
+	for (const id of newKey === key ? [] : editors.keys()) {
+		if (!editors.get(id).isUnsaved()) editors.delete(id);
+	}
 	key = newKey;
 	if (key === NEW && !editors.has(NEW)) edit((near.isDir ? withSlash(near) : near.key).replace(/[^/]*$/, ''));
 	drawTree();
 	const y = chosenIndex() * ROW_HEIGHT;
 	if (y >= 0) tree.scrollTop = Math.min(Math.max(tree.scrollTop, y + 2 * ROW_HEIGHT - tree.clientHeight), y);
+	editors.get(key)?.field.focus(); // after another screen, it is not drawn again
 	await drawPanel();
 }
 

@@ -1,6 +1,9 @@
 /* The editor's text area: line numbers and the Tab key. */
 import {el} from './base.js';
 
+/* Chromium makes an undoable insertion line by line, which takes seconds for 500 lines. */
+const UNDOABLE_LINES_MAX = 100;
+
 /* Puts line numbers beside the text area. A wrapped line would shift the lines below it from their numbers, so only a single line wraps. */
 export function withLineNumbers(text) {
 	const numbers = el('div.numbers', {ariaHidden: true});
@@ -28,7 +31,12 @@ function indentSelection(text) {
 	const start = value.slice(0, selectionStart).lastIndexOf('\n') + 1;
 	const indented = value.slice(start, selectionEnd).replace(/^(?=.)/gm, indentOf(value));
 	text.selectionStart = start;
-	insert(indented);
+	if (indented.split('\n').length <= UNDOABLE_LINES_MAX) {
+		insert(indented);
+	} else {
+		text.setRangeText(indented);
+		text.dispatchEvent(new Event('input', {bubbles: true}));
+	}
 	text.setSelectionRange(start, start + indented.length);
 }
 
