@@ -1,15 +1,15 @@
 """Reads the procedures of the manual: numbered steps that a test types on the hosts that they name.
 
     <!-- procedure NAME -->
-    1. **On `m1`, after `copse init`**, check that this says `3 of 3 members up`:
+    1. **On `m1`, after `copse init`**, check that this succeeds and says `3 of 3 members up`:
 
        ```sh
        copse status --wait 2m
        ```
 
 The last bold phrase before a block of `sh` names its hosts, and after commas its conditions. If the text before the block says
-"wait until", the block is repeated until it succeeds. After "this says" or "this prints" comes a part of its output. Every step
-has a block, so that no step is only a link. The procedure ends at the first line that is neither indented nor a step."""
+"wait until", the block is repeated until it succeeds. After "this says", "this succeeds and says" or "this prints" comes a part of its
+output. Every step has a block, so that no step is only a link. The procedure ends at the first line that is neither indented nor a step."""
 import dataclasses
 import os
 import pathlib
@@ -65,7 +65,7 @@ def step_of(number, text):
         if language == "sh":
             place = place_of(prose) or place
             assert place, "step %d names no host: %s" % (number, prose)
-            says = re.search(r"[Tt]his (?:says|prints) `([^`]+)`", prose)
+            says = re.search(r"[Tt]his (?:says|prints|succeeds and says) `([^`]+)`", prose)
             blocks.append(Block(place[0], place[1:], "wait until" in prose.lower(), textwrap.dedent(content), says[1] if says else ""))
             prose = ""
     assert blocks, "step %d has no command: %s" % (number, text)
