@@ -1,6 +1,7 @@
 """Runs the program to its end, mostly as a fork of one that has loaded its libraries: see fork_server.c. Standard library only."""
 import atexit
 import os
+import re
 import select
 import signal
 import socket
@@ -13,6 +14,7 @@ _BUILD = os.environ.get("TOP_BUILDDIR", ".")
 _SERVER = os.path.join(_BUILD, "tests", "lib", "fork_server")
 NO_LEAKS = ":detect_leaks=0"
 SERVING = b"server.serving"  # in the log of a server that has started
+_PROGRESS = r"(?m)^copse: [a-z -]+: \d+ %\n"
 _leaks_looked_for = set()
 _lock, _control = threading.Lock(), []
 
@@ -105,8 +107,7 @@ def _serve(words, env, cwd, streams, timeout):
     return server.returncode
 
 
-def run(words, env=None, cwd=None, input=None, text=True, timeout=180):  # pylint: disable=redefined-builtin
-    """As subprocess.run with capture_output, for the program WORDS[0]; it has nothing to read without INPUT."""
+def _capture(words, env, cwd, input, text, timeout):  # pylint: disable=redefined-builtin
     env = environment(words[1:], env)
     is_server = "serve" in words[1:2] and "--print-config" not in words
     if not is_server and not _can_fork(words[0], env):
@@ -124,3 +125,11 @@ def run(words, env=None, cwd=None, input=None, text=True, timeout=180):  # pylin
     finally:
         for stream in streams:
             stream.close()
+
+
+def run(words, env=None, cwd=None, input=None, text=True, timeout=180):  # pylint: disable=redefined-builtin
+    """As subprocess.run with capture_output, for the program WORDS[0]; it has nothing to read without INPUT. Lines of progress are
+    left out, because they come whenever a busy machine makes a command take more than a second."""
+    done = _capture(words, env, cwd, input, text, timeout)
+    done.stderr = re.sub(_PROGRESS, "", done.stderr) if text else re.sub(_PROGRESS.encode(), b"", done.stderr)
+    return done
