@@ -241,7 +241,13 @@ def test_returns_to_the_given_endpoint_when_all_members_have_moved():
 
 def test_frozen_member_does_not_use_up_the_total_timeout():
     """The advertised URL is tried first, because it freezes only after the read with which the client chooses."""
-    with Mock(lambda request: request.reply(200, "{}") if request.path == "/v2/members" else request.rfile.read(1)) as frozen:
+    def answer(request):
+        if request.path == "/v2/members":
+            request.reply(200, "{}", ("X-Copse-Started", m.ask("GET", request.path).headers["X-Copse-Started"]))
+        else:
+            request.rfile.read(1)
+
+    with Mock(answer) as frozen:
         url = frozen.url
         with Machine("--advertise-client-urls", url) as m:
             m.store("1")
