@@ -59,7 +59,10 @@ def test_the_alert_fires_and_ends():
             assert write_metrics(top, member.url) == 0
 
         def firing():
-            return [(alert["alertname"], alert.get("machine")) for alert in query(prometheus, 'ALERTS{alertstate="firing"}')]
+            """Asks for the present state. A query of the series ALERTS can return a sample that is up to five minutes old."""
+            response = prometheus.try_ask("GET", "/api/v1/alerts")
+            alerts = response.json["data"]["alerts"] if response.status == 200 else []
+            return [(alert["labels"]["alertname"], alert["labels"].get("machine")) for alert in alerts if alert["state"] == "firing"]
 
         pull("bad", 6)
         wait_for(lambda: ("CopseMachineNotCurrent", "web1") in firing(), "the alert does not fire")
