@@ -82,6 +82,11 @@ static int take_over(struct registration *r, struct fail *f)
     return rc;
 }
 
+static bool has_changed_clusters(const struct registration *r)
+{
+    return r->lease.cluster_id != r->session->client.cluster.id;
+}
+
 /* A successor shares our lease, so giving that back is only the last resort: for a user who may
  * not read the key, or when a member does not respond. */
 static bool give_back(struct registration *r, struct fail *f)
@@ -90,13 +95,17 @@ static bool give_back(struct registration *r, struct fail *f)
 
     session_start_clock(r->session);
 
-    int rc = lease_remove_unclaimed(&r->lease, r->session, f);
+    int rc = lease_remove_unclaimed(&r->lease, r->session, r->value, f);
 
     if (rc != 0 && f->code == V2_TEST_FAILED) {
         fprintf(stderr, "%s is left alone: it has gone, or another client has taken it over\n",
                 r->key);
         return true;
     }
+    /* In a new cluster, the number alone may name somebody else's lease. A user who may not read
+     * has nothing better, and there the account must match too. */
+    if (rc != 0 && f->code != V2_UNAUTHORIZED && has_changed_clusters(r))
+        return false;
     if (rc != 0 && lease_give_back(&r->lease, timeout_ns, 0, f) != 0 && !lease_is_gone(f))
         return false;
     fprintf(stderr, "%s is removed\n", r->key);

@@ -76,6 +76,7 @@ struct client_request {
     bool renews;     /* a lease, which must not wait for client_find_live */
     bool is_dry_run; /* it changes nothing, so it is repeated like a GET */
     bool has_password; /* in its body, which --debug then leaves out */
+    bool keeps_cluster; /* it names an index, which means something else in another cluster */
     const char *header;
 };
 

@@ -60,6 +60,7 @@ int key_request_exchange(struct session *s, const struct key_request *r, struct 
         .bare_failure = r->bare_failure,
         .wait = r->wait,
         .is_dry_run = r->is_dry_run,
+        .keeps_cluster = r->keeps_cluster,
         .header = r->header,
     };
 

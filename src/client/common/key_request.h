@@ -17,6 +17,7 @@ struct key_request {
     bool bare_failure; /* see client_request */
     bool wait;
     bool is_dry_run;
+    bool keeps_cluster;
 };
 
 /* Append `name=value` to a query or form. */

@@ -112,7 +112,8 @@ int transaction_add_fence(json_t *body, struct fail *f)
     return fence_add_conditions(conditions, &f->text);
 }
 
-int transaction_post(struct client *c, const json_t *body, struct http_reply *reply, struct fail *f)
+static int post(struct client *c, const json_t *body, bool keeps_cluster, struct http_reply *reply,
+                struct fail *f)
 {
     char *text = json_dumps(body, JSON_COMPACT);
     struct client_request r = {.method = "POST",
@@ -120,7 +121,8 @@ int transaction_post(struct client *c, const json_t *body, struct http_reply *re
                                .body = text,
                                .body_bytes = strlen(text),
                                .content_type = "application/json",
-                               .bare_failure = true};
+                               .bare_failure = true,
+                               .keeps_cluster = keeps_cluster};
     int rc = client_do(c, &r, reply, f);
 
     free(text);
@@ -136,7 +138,12 @@ int transaction_send(struct session *s, json_t *body, struct http_reply *reply, 
 {
     int rc = transaction_add_fence(body, f);
 
-    return rc != 0 ? rc : transaction_post(&s->client, body, reply, f);
+    return rc != 0 ? rc : post(&s->client, body, false, reply, f);
+}
+
+int transaction_post(struct client *c, const json_t *body, struct http_reply *reply, struct fail *f)
+{
+    return post(c, body, true, reply, f);
 }
 
 int transaction_send_one(struct session *s, json_t *condition, json_t *operation,

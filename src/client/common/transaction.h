@@ -28,7 +28,7 @@ int transaction_add_fence(json_t *body, struct fail *f) CP_MUST_CHECK;
  * cases. */
 int transaction_send(struct session *s, json_t *body, struct http_reply *reply,
                      struct fail *f) CP_MUST_CHECK;
-/* The same without the conditions of COPSE_FENCE. */
+/* The same without the conditions of COPSE_FENCE. It never takes the client to another cluster. */
 int transaction_post(struct client *c, const json_t *body, struct http_reply *reply,
                      struct fail *f) CP_MUST_CHECK;
 /* Sends OPERATION alone, if CONDITION holds. Takes both over; CONDITION may be NULL. 0 with the

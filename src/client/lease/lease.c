@@ -95,6 +95,7 @@ static void hold(struct lease *l, const json_t *node, uint64_t since_ns)
     buf_span(&l->key, node_text(node, "key"));
     l->created_index = node_number(node, "createdIndex");
     l->written_index = node_number(node, "modifiedIndex");
+    l->cluster_id = l->client->cluster.id;
     pair_number(&l->form, "createdIndex", l->created_index);
     l->many = http_many_new_servers(l->client->http, ATTEMPTS);
 }
@@ -205,7 +206,8 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
 
 int lease_claim(struct lease *l, struct session *s, const char *value, struct fail *f)
 {
-    struct key_request request = {.method = "PUT", .key = buf_cstr(&l->key), .has_form = true};
+    struct key_request request = {
+        .method = "PUT", .key = buf_cstr(&l->key), .has_form = true, .keeps_cluster = true};
     struct event_reply e;
 
     pair_number(&request.query, "prevIndex", l->written_index);
@@ -221,11 +223,11 @@ int lease_claim(struct lease *l, struct session *s, const char *value, struct fa
     return 0;
 }
 
-int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f)
+int lease_remove_unclaimed(struct lease *l, struct session *s, const char *value, struct fail *f)
 {
     const char *key = buf_cstr(&l->key);
-    json_t *condition =
-        json_pack("{s:s, s:I}", "key", key, "modifiedIndex", (json_int_t)l->written_index);
+    json_t *condition = json_pack("{s:s, s:s, s:I}", "key", key, "value", value, "modifiedIndex",
+                                  (json_int_t)l->written_index);
     json_t *removal = json_pack("{s:s, s:s}", "action", "delete", "key", key);
     struct event_reply e;
     int rc = transaction_send_one(s, condition, removal, &e, f);
@@ -329,8 +331,11 @@ enum lease_outcome lease_wait(struct lease *l, const int *fds, size_t count)
 
 void lease_follow_members(struct lease *l)
 {
+    /* A longer look could take the client, and so the renewals, to another cluster. */
+    uint64_t timeout_ns = num_min(l->timing.ttl_ns / ATTEMPTS, FOLLOWED_CLUSTER_GONE_S * NS_PER_S);
+
     if (!http_many_is_busy(l->many)) /* a renewal under way refers to an endpoint */
-        client_follow_members(l->client, l->ttl_s * NS_PER_S / ATTEMPTS);
+        client_follow_members(l->client, (int64_t)timeout_ns);
 }
 
 /* The ordinary key that takes the place of a lease. */
@@ -368,7 +373,8 @@ static int replace(struct lease *l, const struct successor *next, struct event_r
 static int ask_to_end(struct lease *l, const struct successor *next, int64_t timeout_ns,
                       int64_t retry_s, struct fail *f)
 {
-    const struct client_request removal = {.method = "DELETE", .query = buf_cstr(&l->form)};
+    const struct client_request removal = {
+        .method = "DELETE", .query = buf_cstr(&l->form), .keeps_cluster = true};
     struct client *c = l->client;
     struct event_reply e;
     struct backoff backoff = {0};
@@ -400,20 +406,17 @@ static int ask_to_end(struct lease *l, const struct successor *next, int64_t tim
 }
 
 /* Deletes the key if `next` is NULL. The lease also ends by itself, so a search for the cluster
- * gets only the time of the retries. The client must not change clusters meanwhile, because there
- * somebody else's lease can have the same key and number. */
+ * gets only the time of the retries. */
 static int end_lease(struct lease *l, const struct successor *next, int64_t timeout_ns,
                      int64_t retry_s, struct fail *f)
 {
-    uint64_t wait_end_ns = l->client->wait_end_ns, gone_ms = l->client->cluster.gone_ms;
+    uint64_t wait_end_ns = l->client->wait_end_ns;
 
-    l->client->cluster.gone_ms = UINT64_MAX;
     l->client->wait_end_ns = clock_mono_ns(&clock_system) + (uint64_t)(retry_s * NS_PER_S);
 
     int rc = ask_to_end(l, next, timeout_ns, retry_s, f);
 
     l->client->wait_end_ns = wait_end_ns;
-    l->client->cluster.gone_ms = num_min(l->client->cluster.gone_ms, gone_ms);
     return rc;
 }
 

@@ -13,6 +13,7 @@ struct lease {
     struct buf key;         /* as the server writes it */
     uint64_t created_index; /* the fencing number */
     uint64_t written_index; /* of the last write of the key that we know of */
+    uint64_t cluster_id;    /* of the cluster that has given these indexes */
     int64_t ttl_s;
     struct lock_timing timing; /* kept up to date here; the holder only asks it what to do */
     /* of renewals */
@@ -56,8 +57,10 @@ int lease_take_over(struct lease *l, struct session *s, const char *key, const c
  * lease has passed on. */
 int lease_claim(struct lease *l, struct session *s, const char *value, struct fail *f) CP_MUST_CHECK;
 /* Deletes the key with one request, unless somebody has written it since we did. That is
- * V2_TEST_FAILED in `f->code`. Needs the right to read the key. */
-int lease_remove_unclaimed(struct lease *l, struct session *s, struct fail *f) CP_MUST_CHECK;
+ * V2_TEST_FAILED in `f->code`. Needs the right to read the key. The client may change clusters,
+ * and `value` then tells a restored copy from somebody else's key with the same index. */
+int lease_remove_unclaimed(struct lease *l, struct session *s, const char *value,
+                           struct fail *f) CP_MUST_CHECK;
 /* Whether the failure means that there is no such lease. */
 bool lease_is_gone(const struct fail *f);
 /* Sends a renewal to the next server. */

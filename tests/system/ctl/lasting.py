@@ -306,23 +306,113 @@ def test_the_server_comes_late(_, world):
 
 # ---- what an outage must not change ----
 
+def two_clusters_at_one_index(world, **rights):
+    servers = world.enter_context(Member()), world.enter_context(Member())
+    for server in servers:
+        if rights:
+            server.enable_accounts(**rights)
+        wait_for(lambda server=server: server.put("/other") >= 50, "the same index")
+    return servers
+
+
+def imitate_lease(server, other, key, value="foreign"):
+    """Waits for the lease at SERVER, and gives OTHER one with the same key and number. Returns that number."""
+    wait_for(lambda: server.node(key), "the lease")
+    other.ask("POST", "/v2/leases" + key, "ttl=3600&value=" + value)
+    number = server.node(key)["createdIndex"]
+    assert other.node(key)["createdIndex"] == number
+    return number
+
+
 def test_a_holder_leaves_the_lock_of_another_cluster_alone(names, world):
     """With this TTL, the holder gives up well after a client may change clusters. Both locks even have the same number."""
-    server, other = world.enter_context(Member()), world.enter_context(Member())
-    for member in server, other:
-        wait_for(lambda member=member: member.put("/other") >= 20, "the same index")
+    server, other = two_clusters_at_one_index(world)
     holder = world.client("--endpoints", "http://held.test:%d" % server.port, "lock", "--ttl", "100", "/held", "--",
                           "sh", "-c", "echo $$ >pid; echo RUNNING; exec sleep 3600")
     holder.says("RUNNING")
-    other.ask("POST", "/v2/leases/held", "ttl=3600")
-    number = server.node("/held")["createdIndex"]
-    assert other.node("/held")["createdIndex"] == number
+    number = imitate_lease(server, other, "/held")
     old_url = server.url
     move_with_name(server, names, "held.test")
     move(other, old_url)
     assert holder.ended() == 76
     assert state_of(int((world.home / "pid").read_text())) == "Z"
     assert (other.node("/held") or {}).get("createdIndex") == number
+
+
+def test_a_release_is_not_retried_in_another_cluster(_, world):
+    """The holders' own cluster refuses the release, and is replaced during the retries."""
+    server, other = two_clusters_at_one_index(world)
+    holders, numbers, requests = [], {}, []
+    for key, options in ("/held", []), ("/kept", ["--at-least", "1h"]):
+        holders.append(world.client("--endpoints", server.url, "lock", "--ttl", "600", *options, key, "--",
+                                    "sh", "-c", "echo RUNNING; until test -e done; do sleep 0.2; done"))
+        holders[-1].says("RUNNING")
+        numbers[key] = imitate_lease(server, other, key)
+    own_cluster = "X-Etcd-Cluster-Id", server.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
+
+    def refuse(request):
+        request.reply(500, "", own_cluster)
+        requests.append(request.command)
+
+    server.stop()
+    with Mock(refuse, server.port):
+        (world.home / "done").touch()
+        wait_for(lambda: "DELETE" in requests and "POST" in requests, "the releases")
+    move(other, server.url)
+    assert [holder.ended() for holder in holders] == [0, 0]
+    assert {key: (other.node(key) or {}).get("createdIndex") for key in numbers} == numbers
+    holders[0].says("could not be released")
+    holders[1].says("may not stay as long as --at-least says")
+
+
+def test_register_removes_only_its_own_key_from_a_new_cluster(_, world):
+    server, other = two_clusters_at_one_index(world)
+    commands, numbers = {}, {}
+    for key, value in ("/foreign", "foreign"), ("/restored", "up"), ("/claimed", "up"):
+        commands[key] = world.client("--endpoints", server.url, "register", "--ttl", "600", "--health", "test ! -e sick", key, "up")
+        commands[key].says("is registered")
+        numbers[key] = imitate_lease(server, other, key, value)
+    assert other.ask("PUT", "/v2/keys/claimed?prevValue=up", "value=up").status == 200  # as a successor does
+    server.stop()
+    move(other, server.url)
+    (world.home / "sick").touch()
+    for command in commands.values():
+        wait_for(lambda command=command: "is removed" in command.text() or "is left alone" in command.text(), "the removal")
+    assert [key for key in commands if other.node(key)] == ["/foreign", "/claimed"]
+    (world.home / "sick").unlink()
+    wait_for(lambda: other.get("/restored") == "up", "the key's return")
+    assert (other.node("/foreign") or {}).get("createdIndex") == numbers["/foreign"]
+    commands["/foreign"].says("is held with another value")
+
+
+def test_register_removes_a_restored_key_that_it_may_not_read(_, world):
+    server, other = two_clusters_at_one_index(world, ann=([], ["/service"]))
+    command = world.client("--endpoints", server.url, "-u", "ann:annpw", "register", "--ttl", "600", "--health", "test ! -e sick",
+                           "/service", "up")
+    command.says("is registered")
+    imitate_lease(server, other, "/service", "up")
+    server.stop()
+    move(other, server.url)
+    (world.home / "sick").touch()
+    command.says("is removed")
+    assert not other.node("/service")
+
+
+def test_register_names_its_value_to_a_new_cluster_that_fails(_, world):
+    server, changes = world.enter_context(Member()), []
+
+    def fail(request):
+        if request.command != "GET" and request.headers["X-Copse-Cluster-Id"] == "c1":
+            changes.append(request.body)
+        request.reply(500, "", ("X-Etcd-Cluster-Id", "c1"))
+
+    command = world.client("--endpoints", server.url, "register", "--ttl", "600", "--health", "test ! -e sick", "/service", "up")
+    command.says("is registered")
+    server.stop()
+    world.enter_context(Mock(fail, server.port))
+    (world.home / "sick").touch()
+    wait_for(lambda: len(changes) >= 3, "the retries")
+    assert all(b'"value":"up"' in body for body in changes), changes
 
 
 def test_new_records_need_tls_and_a_certificate_for_the_domain(names, world):
