@@ -15,11 +15,18 @@ struct response {
     const char *endpoint;
     int http_status;       /* 0: there was no response */
     enum fail_cause cause; /* why there was none */
+    struct buf refusal;    /* the same in words; empty if the host was only silent */
     struct buf cluster_id;
     json_t *status; /* or NULL */
     size_t allies;  /* responses that name the same cluster and members, with this one */
     const json_t *leader_status; /* of the leader among those, if it has responded */
 };
+
+/* Silence is no refusal, because a firewall may hide a sound member from this host. */
+static bool is_refusal(const struct fail *f)
+{
+    return !fail_is_unanswered(f) || fail_has(f, FAIL_RESET) || fail_has(f, FAIL_PORT_CLOSED);
+}
 
 /* Adds the reason to `f` if the response has no status. */
 static void take_response(struct http_exchange *x, struct fail *f)
@@ -31,6 +38,8 @@ static void take_response(struct http_exchange *x, struct fail *f)
         bool names_address = slashes != NULL && strstr(reason, slashes + 2) != NULL;
 
         r->cause = x->fail.cause;
+        if (is_refusal(&x->fail))
+            buf_span(&r->refusal, span_of(reason));
         if (names_address && voice_get() == VOICE_PLAIN)
             buf_printf(&f->text, "\n%s", reason);
         else
@@ -290,16 +299,29 @@ static void set_text(json_t *object, const char *field, struct span text)
     (void)json_object_set_new(object, field, json_stringn_nocheck(text.ptr, text.len));
 }
 
-/* Frees `message`. */
+/* Appends to a list of problems or warnings. Frees `message`. */
+static void add_finding(json_t *list, struct span kind, struct buf *message, struct span remedy)
+{
+    json_t *finding = json_object();
+
+    set_text(finding, "kind", kind);
+    set_text(finding, "message", buf_as_span(message));
+    set_text(finding, "remedy", remedy);
+    (void)json_array_append_new(list, finding);
+    buf_fini(message);
+}
+
 static void add_problem(json_t *status, struct span kind, struct buf *message, struct span remedy)
 {
-    json_t *problem = json_object();
+    add_finding(json_object_get(status, "problems"), kind, message, remedy);
+}
 
-    set_text(problem, "kind", kind);
-    set_text(problem, "message", buf_as_span(message));
-    set_text(problem, "remedy", remedy);
-    (void)json_array_append_new(json_object_get(status, "problems"), problem);
-    buf_fini(message);
+/* Creates the list if an older member has sent `status`. */
+static json_t *ensure_warnings(json_t *status)
+{
+    if (!json_is_array(json_object_get(status, "warnings")))
+        (void)json_object_set_new(status, "warnings", json_array());
+    return json_object_get(status, "warnings");
 }
 
 static void describe_cluster(struct buf *out, struct response *r)
@@ -400,13 +422,11 @@ static void take_own_certificate(json_t *status, const struct response *r)
 static void add_warnings_and_level(json_t *status, const struct response *r)
 {
     json_t *warnings = json_object_get(r->status, "warnings");
+    json_t *joined = warnings != NULL ? ensure_warnings(status) : NULL;
 
-    if (warnings != NULL && json_object_get(status, "warnings") == NULL)
-        (void)json_object_set_new(status, "warnings", json_array());
     for (size_t i = 0; i < json_array_size(warnings); i++)
-        if (!is_listed(json_object_get(status, "warnings"), json_array_get(warnings, i), "message"))
-            (void)json_array_append(json_object_get(status, "warnings"),
-                                    json_array_get(warnings, i));
+        if (!is_listed(joined, json_array_get(warnings, i), "message"))
+            (void)json_array_append(joined, json_array_get(warnings, i));
     if (node_number(r->status, "featureLevel") > node_number(status, "featureLevel"))
         (void)json_object_set(status, "featureLevel", json_object_get(r->status, "featureLevel"));
 }
@@ -463,6 +483,49 @@ static bool join(struct response *best, struct response *r, const struct respons
     return is_healthy(r->status);
 }
 
+/* ---- endpoints that refuse ---- */
+
+static bool advertises(const json_t *member, const struct endpoint *given)
+{
+    const json_t *urls = json_object_get(member, "clientURLs");
+    struct endpoints own = {0};
+    struct buf why = {0};
+
+    for (size_t i = 0; i < json_array_size(urls); i++)
+        if (endpoints_add(&own, span_of(json_text(json_array_get(urls, i))), &why) != 0)
+            buf_clear(&why); /* an invalid URL cannot be the given one */
+
+    bool is_found = endpoints_find(&own, given) < own.count;
+
+    endpoints_fini(&own);
+    buf_fini(&why);
+    return is_found;
+}
+
+/* The members cannot see this fault, because they call each other at their peer URLs. An endpoint
+ * that nobody advertises may be a closed tunnel, or that of a removed member. A member that is not
+ * up is reported as a problem already. */
+static void warn_of_refusal(json_t *status, const struct endpoint *given, struct span refusal)
+{
+    const json_t *members = json_object_get(status, "members");
+
+    if (refusal.len == 0 || strcmp(given->text, LEGACY_ENDPOINT) == 0)
+        return;
+    for (size_t i = 0; i < json_array_size(members); i++) {
+        const json_t *member = json_array_get(members, i);
+        struct buf message = {0};
+
+        if (!span_eq(node_text(member, "state"), SPAN("up")) || !advertises(member, given))
+            continue;
+        buf_span(&message, node_text(member, "name"));
+        buf_printf(&message, " is up, but cannot be used at %s: ", given->text);
+        buf_span(&message, refusal);
+        add_finding(ensure_warnings(status), SPAN(STATUS_UNUSABLE_ENDPOINT), &message,
+                    SPAN("Check its listen-client-urls, its certificate if it has one, and any "
+                         "firewall on the way."));
+    }
+}
+
 void status_fetch(struct session *s, struct status_result *out)
 {
     size_t count = s->client.endpoints.count;
@@ -486,6 +549,8 @@ void status_fetch(struct session *s, struct status_result *out)
 
     for (size_t i = 0; best != NULL && i < count; i++)
         is_well &= join(best, &responses[i], responses);
+    for (size_t i = 0; i < s->client.endpoints.count; i++)
+        warn_of_refusal(status, &s->client.endpoints.items[i], buf_as_span(&responses[i].refusal));
     if (!is_well && is_healthy(status)) {
         struct buf verdict = {0};
 
@@ -503,6 +568,7 @@ void status_fetch(struct session *s, struct status_result *out)
         if (r != best && r->status != NULL)
             CP_ASSERT(json_array_append(out->others, r->status) == 0);
         json_decref(r->status);
+        buf_fini(&r->refusal);
         buf_fini(&r->cluster_id);
     }
     endpoints_fini(&advertised);

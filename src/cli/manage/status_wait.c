@@ -66,6 +66,7 @@ static void find_in_status(const json_t *status, struct buf *obstacle)
 {
     const json_t *members = json_object_get(status, "members");
     const json_t *problems = json_object_get(status, "problems");
+    const json_t *warnings = json_object_get(status, "warnings");
 
     if (!has_leader(status))
         buf_lit(obstacle, "there is no leader");
@@ -86,6 +87,9 @@ static void find_in_status(const json_t *status, struct buf *obstacle)
     for (size_t i = 0; i < json_array_size(problems) && obstacle->len == 0; i++)
         if (!is_tolerated(status, node_text(json_array_get(problems, i), "kind")))
             preview_text(obstacle, node_text(json_array_get(problems, i), "message"));
+    for (size_t i = 0; i < json_array_size(warnings) && obstacle->len == 0; i++)
+        if (span_eq(node_text(json_array_get(warnings, i), "kind"), SPAN(STATUS_UNUSABLE_ENDPOINT)))
+            preview_text(obstacle, node_text(json_array_get(warnings, i), "message"));
 }
 
 static void find_obstacle(const struct client *c, const struct status_result *r,

@@ -25,9 +25,10 @@ enum fail_cause {
     FAIL_TLS_HANDSHAKE,
     FAIL_TLS_REFUSED, /* the server wants a client certificate, or another one */
 
-    /* Only as further causes: what may be to blame in place of the server. */
-    FAIL_NAME_SERVER,
-    FAIL_PROXY, /* of the environment */
+    /* Only as further causes, which say more about why no response has come. */
+    FAIL_NAME_SERVER, /* it may be to blame in place of the server */
+    FAIL_PROXY,       /* so may the proxy of the environment */
+    FAIL_PORT_CLOSED, /* the host, or a firewall, has refused the connection */
 
     /* This endpoint cannot serve the request. */
     FAIL_OTHER_CLUSTER, /* it belongs to another cluster, and has not refused the request */

@@ -208,6 +208,8 @@ static void explain(struct http_transfer *t, const struct http_call *call, CURLc
     case CURLE_COULDNT_CONNECT:
         buf_printf(&f->text, VOICE("cannot connect to %s: ", "dial tcp %s: connect: "), t->dialled);
         fail_add_errno(&f->text, errnum != 0 ? (int)errnum : ECONNREFUSED);
+        if (errnum == ECONNREFUSED)
+            fail_add_cause(f, FAIL_PORT_CLOSED);
         break;
     case CURLE_OPERATION_TIMEDOUT:
         buf_printf(&f->text, VOICE("cannot connect to %s", "dial tcp %s"), t->dialled);

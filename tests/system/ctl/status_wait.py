@@ -3,14 +3,18 @@
 """copse status --wait."""
 import json
 import os
+import re
+import socket
+import struct
 import subprocess
 import sys
 import tempfile
 
+from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import PATIENT, Member, copse, environment, free_url
-from lib.mock import Mock
+from lib.mock import Listener, Mock
 from lib.plain_program import plain_program
 from system.ctl.typist import Typist
 from system.init.initialized import Prod
@@ -38,6 +42,19 @@ def sends(*responses):
         response = left.pop(0) if len(left) > 1 else left[0]
         request.reply(*((response,) if isinstance(response, int) else (200, json.dumps(response))))
     return Mock(answer)
+
+
+class Rude(Listener):
+    """Reads what a client sends first, says WORDS, and closes or resets the connection."""
+
+    def __init__(self, words=b"", resets=False):
+        self.words, self.resets = words, resets
+        super().__init__()
+
+    def serve(self, connection):
+        connection.recv(65536)
+        connection.sendall(self.words)
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", self.resets, 0))
 
 
 def test_a_terminal_shows_what_is_missing():
@@ -115,6 +132,39 @@ def test_all_endpoints_must_agree():
             assert wait([leader, follower])[0] == 0 and follower.accepted == 3
     with Member() as one, Member() as another:
         assert wait([one, another], time="200ms")[0] == 5
+
+
+def test_a_member_must_be_usable_at_its_given_endpoint():
+    with Rude(resets=True) as resetting, Rude() as closing, Rude(b"HTTP/1.0 400 This is no TLS\r\n\r\n") as plain:
+        faults = {free_url(): "connection refused", resetting.url: "connection reset", closing.url: "closed the connection",
+                  plain.url.replace("http:", "https:"): ""}
+        for n, (url, reason) in enumerate(faults.items()):
+            with sends(status_of(odd={"clientURLs": ["http://[", url + "/"]}, position=n % 3)) as server:
+                said = "m%d is up, but cannot be used at %s: .*%s" % (n % 3 + 1, re.escape(url), reason)
+                status, text = wait([server, Client(url)], time=0)
+                assert status == 5 and re.search("timed out, because " + said, text)
+                status, text = copse("--endpoints", url + "," + server.url, "status")
+                assert status == 0 and re.search("^Warning: " + said, text, re.M)
+                assert wait([server, Client(url)], "--without", "m1")[0] == 0
+
+
+def test_other_endpoints_that_fail_are_no_obstacle():
+    closed, removed = Client(free_url()), Client(free_url())
+    with sends(status_of(odd={"clientURLs": [closed.url]})) as tunnel:
+        status, text = wait([tunnel, removed], time=0)
+        assert status == 0 and "Warning" not in text
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        url = "http://127.0.0.1:%d" % silent.getsockname()[1]
+        with sends(status_of(odd={"clientURLs": [url]})) as server:
+            status, text = copse("--no-sync", "--endpoints", url + "," + server.url, "status", "--wait", str(PATIENCE_S))
+            assert status == 0 and "Warning" not in text
+
+
+def test_a_member_that_is_down_gets_no_warning_too():
+    closed = Client(free_url())
+    with sends(status_of("unreachable", odd={"state": "unreachable", "clientURLs": [closed.url]})) as server:
+        status, text = wait([server, closed], time=0)
+        assert status == 5 and "because m1 is not up" in text and "Warning" not in text
 
 
 def test_without_waits_for_a_majority_but_not_for_a_wrong_name():
