@@ -12,7 +12,7 @@ import pathlib
 import shutil
 import sys
 
-from tab import Tab, fill, go, look_at, main, put, show_short_lived, sign_in
+from tab import Tab, fill, go, look_at, main, put, settle, show_short_lived, sign_in
 
 from lib.client import JSON
 from lib.cluster import Cluster
@@ -246,6 +246,38 @@ def test_a_failed_read_is_tried_again():
             change_requests(page, "depth=0", "if (!window.hasFailed) { window.hasFailed = true; throw new TypeError('cut off'); }")
             page.wait("window.hasFailed")
             page.wait_text("4 keys")
+
+
+# As a gateway whose cache ignores Cache-Control. The stream of events never ends, so no cache can keep it.
+CACHE = """if (!options.method && !path.includes('/watch')) {
+    window.cached ??= {};
+    window.cached[path] ??= real(path, options);
+    return (await window.cached[path]).clone();
+}"""
+
+
+def test_no_write_relies_on_a_cached_read():
+    with Member() as server:
+        put(server, "/d/k", "1")
+        with Tab(server, "#/d/k") as page:
+            change_requests(page, "/v2/", CACHE)
+            for ttl in 1000, 9000:
+                server.ask("PUT", "/v2/keys/d/k", "refresh=true&ttl=%d" % ttl)
+                page.click("button.edit")
+                page.type("+")
+                page.click(".editor button.main")
+                assert settle(page) is None and server.node("/d/k")["ttl"] > ttl / 2
+            go(page, "/d")
+            page.wait_text("1 key")
+            page.click("button.danger")
+            page.wait_text("Type d to confirm.")
+            put(server, "/d/second", "2")
+            page.type("d")
+            page.press("Enter")
+            assert "now has 2 keys" in settle(page)
+            put(server, "/d/third", "3")
+            page.press("Enter")
+            assert "now has 3 keys" in settle(page) and server.get("/d/k") == "1++"
 
 
 # Ways in which a request fails: what fetch() does, and what the page must say.

@@ -143,6 +143,10 @@ function inTime(step, controller, body = '') {
 	return step.finally(() => clearTimeout(timer));
 }
 
+/* No cache on the way may repeat a read that a write relies on. The parameter also asks for the ETag, because a cache may drop
+ * If-None-Match. Some other routes do not accept it. */
+const uncached = path => (/^\/v2\/(keys|leases|status)/.test(path) ? `${path}${path.includes('?') ? '&' : '?'}etag=${Math.random()}` : path);
+
 /* A refusal lets the user sign in, unless quiet. PATH becomes relative: a proxy may have added a prefix. The response gets the fields isWrite
  * and controller. A request with a signal of its own has no time limit. */
 export async function request(path, {quiet, ...options} = {}) {
@@ -151,7 +155,7 @@ export async function request(path, {quiet, ...options} = {}) {
 	const controller = new AbortController();
 	let response;
 	try {
-		const sent = fetch('..' + path, {cache: 'no-store', signal: controller.signal, ...options, headers});
+		const sent = fetch('..' + (options.method ? path : uncached(path)), {cache: 'no-store', signal: controller.signal, ...options, headers});
 		response = await inTime(sent, controller, options.body);
 	} catch (error) {
 		session.lost ||= error.name !== 'AbortError';

@@ -14,7 +14,7 @@ const GROUP_LEVELS_MAX = 3;
 const INPUT_KEPT_MS = 60000; // a refresh can change a stamp without changing the ETag
 const EDIT_STAYS = 'the edit stays until a key changes; to restore the files now, send SIGHUP to pull';
 const KEY = /^\/\P{Cs}*$/u; // half of a surrogate pair cannot be put into an address
-const ANY_ETAG = '"18446744073709551615"'; // servers send the ETag only in response to a condition
+const ANY_ETAG = '"18446744073709551615"'; // older servers send the ETag only in response to a condition
 
 const textOf = value => (typeof value === 'string' ? value : '');
 const numberOf = value => (typeof value === 'number' ? value : 0);
@@ -62,6 +62,7 @@ const LISTING = 'recursive=true&sorted=true&hidden';
 const known = new Map(), listings = new Map(); // inputs by key, and names by directory
 const keptUntil = () => performance.now() + INPUT_KEPT_MS * (1 + Math.random());
 const fresh = kept => (performance.now() < kept?.until ? kept : undefined);
+const isListing = response => new URL(response.url).searchParams.has('recursive');
 const isMissing = read => read.code === 100 || read.code === 104;
 
 /* Returns undefined if the input cannot be read. If PARENT_ETAG is the same as last time, the input has not changed either. */
@@ -73,7 +74,7 @@ async function readInput(key, parentEtag) {
 	if (!response) return undefined;
 	const read = await readText(response).catch(error => error);
 	const top = read.text && parseResponse(read.text).node, etag = response.headers.get('ETag') ?? undefined;
-	if (!isMissing(read) && (!top || (top.dir && !response.url.includes('?')))) return undefined;
+	if (!isMissing(read) && (!top || (top.dir && !isListing(response)))) return undefined;
 	const nodes = isMissing(read) ? [] : nodesOf(top);
 	known.set(key, {etag, parentEtag, stamp: stampOf(nodes), index: isMissing(read) ? Infinity : Number(etag?.replace(/\D/g, '')),
 		hasTtl: nodes.some(node => node.expiration), until: keptUntil()});
@@ -85,7 +86,7 @@ async function readNames(directory) {
 	const old = fresh(listings.get(directory));
 	const response = await get(directory, `keys&${LISTING}`, {headers: {'If-None-Match': old?.etag ?? ANY_ETAG}});
 	if (response?.status === 304) return old;
-	if (!response?.url.includes('?')) return undefined;
+	if (!response || !isListing(response)) return undefined;
 	const read = await readText(response).catch(error => error);
 	if (!read.text && !isMissing(read)) return undefined;
 	const nodes = new Map((read.text ? nodesOf(parseResponse(read.text).node) : []).map(node => [node.key, node]));

@@ -3,7 +3,7 @@ import {address, json, parseResponse, readText, request, session} from './base.j
 import {isWithin, withSlash} from './tree.js';
 
 export const MEMBER_TOO_OLD = 601;
-/* The server sends the tree index only in response to a condition. */
+/* An older server sends the tree index only in response to a condition. */
 const ASK_FOR_INDEX = {'If-None-Match': '"18446744073709551615"'};
 
 function shellWord(word) {
