@@ -5,6 +5,7 @@
 #include "base/proto/peer_url.h"
 #include "server/clients/cors.h"
 #include "server/clients/host.h"
+#include "server/clients/method.h"
 #include "server/clients/user_agent.h"
 
 #include <ctype.h>
@@ -91,7 +92,7 @@ static void take_header(struct request *k, struct headers *h, struct span name, 
     }
 }
 
-static enum v2_method method_of(const char *m, size_t n)
+static enum v2_method method_of(struct span m)
 {
     static const struct {
         const char *name;
@@ -104,7 +105,7 @@ static enum v2_method method_of(const char *m, size_t n)
     };
 
     for (size_t i = 0; i < CP_COUNT(known); i++) {
-        if (known[i].len == n && memcmp(known[i].name, m, n) == 0)
+        if (known[i].len == m.len && memcmp(known[i].name, m.ptr, m.len) == 0)
             return known[i].method;
     }
     return V2_M_OTHER;
@@ -162,7 +163,7 @@ bool request_head_take(struct request *k, const struct httpd_head *head)
 {
     struct headers h = {0};
 
-    k->method = method_of(head->method.ptr, head->method.len);
+    k->method = method_of(method_to_serve(head));
     k->http10 = head->http10;
     k->path_query = path_of(head->target);
     for (size_t i = 0; i < head->n_headers; i++)

@@ -3,6 +3,7 @@
 #include "api/keys/keys_parse.h"
 #include "base/proto/url.h"
 #include "server/clients/host.h"
+#include "server/clients/method.h"
 #include "server/clients/user_agent.h"
 
 #include <arpa/inet.h>
@@ -104,7 +105,7 @@ void request_head_copy(struct request_head *h, const struct httpd_head *head,
 {
     struct span query = url_without_authority(head->target), bad;
 
-    buf_span(&h->method, head->method);
+    buf_span(&h->method, method_to_serve(head));
     buf_span(&h->target, head->target);
     buf_span(&h->host, host_of_request(head));
     copy_headers(&h->headers, head, client);
