@@ -77,21 +77,40 @@ static void add_header(struct buf *b, struct span location)
     }
 }
 
+/* Whether the clean path is ROUTE, or lies below it. */
+static bool leads_to(const struct target *t, struct span route)
+{
+    struct span location = buf_as_span(&t->location), clean = span_cut(&location, '?');
+    return span_starts(clean, route) && (clean.len == route.len || clean.ptr[route.len] == '/');
+}
+
+/* Clients follow 301 with a GET, which succeeds here and changes nothing. Nor may they repeat the
+ * request: after an empty variable, the clean path names a larger tree, or another lock. */
+static bool must_refuse(const struct target *t, enum v2_method method)
+{
+    return (method == V2_M_POST || method == V2_M_PUT) &&
+           (leads_to(t, SPAN("/v2/history")) || leads_to(t, SPAN("/v2/leases")));
+}
+
 /* Clients follow 301 without the body, and so would write an empty value without its condition. A
  * path with ".." may lead to a key that was not meant, so that write must not begin to work. */
 static bool must_keep_body(const struct target *t, enum v2_method method)
 {
-    struct span location = buf_as_span(&t->location), clean = span_cut(&location, '?');
     if (method != V2_M_PUT && method != V2_M_POST && method != V2_M_PATCH)
         return false;
     for (struct span rest = t->path; rest.len > 0;)
         if (span_eq(span_cut(&rest, '/'), SPAN("..")))
             return false;
-    return span_starts(clean, SPAN("/v2/keys/")) || span_eq(clean, SPAN("/v2/keys"));
+    return leads_to(t, SPAN("/v2/keys"));
 }
 
 void target_redirect(const struct target *t, enum v2_method method, struct api_reply *reply)
 {
+    if (must_refuse(t, method)) {
+        api_fixed(reply, 400, API_TYPE_TEXT,
+                  SPAN("nothing was changed: remove the extra \"/\" or \".\" from the path\n"));
+        return;
+    }
     add_header(&reply->location, buf_as_span(&t->location));
     if (must_keep_body(t, method)) {
         api_fixed(reply, 307, API_TYPE_TEXT,
