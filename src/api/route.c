@@ -82,6 +82,8 @@ static void serve(const struct api_route *r, const struct api_call *call, struct
     } else if (admits(r, call, out)) {
         r->handle(call, out);
         out->reply.is_probe = (r->flags & ROUTE_HEALTH) != 0;
+        if ((r->flags & ROUTE_NO_CACHE) != 0)
+            out->reply.cache = CACHE_MUST_ASK;
         if ((r->flags & ROUTE_COUNTED) != 0 && out->outcome != API_SECRET)
             out->counted = api_counted_as(call->rq->method);
     }

@@ -31,7 +31,8 @@ enum api_route_flags {
     ROUTE_HEALTH = 1u << 9,   /* also served with api.health_only */
     ROUTE_COUNTED = 1u << 10, /* counted by method in etcd's metrics of requests */
     ROUTE_GET_WRITES = 1u << 11,
-    ROUTE_KEYS = 1u << 12, /* a GET shows keys, which are old at a stalled member */
+    ROUTE_KEYS = 1u << 12,     /* a GET shows keys, which are old at a stalled member */
+    ROUTE_NO_CACHE = 1u << 13, /* people act on what a GET shows, so no cache may repeat it */
 };
 
 enum api_access {

@@ -26,6 +26,7 @@
     X(LIMIT, "limit")                                                                              \
     X(AFTER, "after")                                                                              \
     X(HIDDEN, "hidden")                                                                            \
+    X(ETAG, "etag")                                                                                \
     X(MIN_INDEX, "minIndex")                                                                       \
     X(TIMEOUT, "timeout")                                                                          \
     X(CREATED_INDEX, "createdIndex")                                                               \

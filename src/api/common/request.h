@@ -69,6 +69,8 @@ struct api_reply {
     bool is_probe;   /* of health or metrics, so it never waits for memory */
     /* HTTP 503 for a lack of memory. Nothing was done, so the request can wait instead. */
     enum { LACKS_NOTHING, LACKS_ITS_CLAIM, LACKS_A_HOLD } lacks;
+    /* What a cache may do with it. A reply with an ETag is never left to the cache's own rules. */
+    enum { CACHE_AS_IT_LIKES, CACHE_MUST_ASK, CACHE_MUST_NOT_STORE } cache;
     bool cluster_id; /* X-Etcd-Cluster-Id */
     bool has_etcd_index, has_raft;
     uint64_t etcd_index, raft_index, raft_term;

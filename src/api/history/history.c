@@ -190,7 +190,8 @@ static void history_handle(const struct api_call *call, struct api_result *out)
 
 const struct api_route history_routes[] = {
     {"/v2/history", history_handle, ACCESS_BY_HANDLER,
-     ROUTE_GET | ROUTE_PUT | ROUTE_POST | ROUTE_DELETE | ROUTE_BELOW | ROUTE_COUNTED | ROUTE_KEYS,
+     ROUTE_GET | ROUTE_PUT | ROUTE_POST | ROUTE_DELETE | ROUTE_BELOW | ROUTE_COUNTED | ROUTE_KEYS |
+         ROUTE_NO_CACHE,
      "GET,PUT,POST,DELETE"},
     {0},
 };

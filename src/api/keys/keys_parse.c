@@ -195,7 +195,8 @@ static bool read_increment(struct keys_draft *d, const struct api_request *rq)
 {
     const struct form *f = &d->form;
     int64_t by;
-    uint64_t others = f->names & ~(FORM_BIT(FORM_INCR) | FORM_BIT(FORM_TTL) | FORM_BIT(FORM_RAW));
+    uint64_t others = f->names & ~(FORM_BIT(FORM_INCR) | FORM_BIT(FORM_TTL) | FORM_BIT(FORM_RAW) |
+                                   FORM_BIT(FORM_ETAG));
     if (d->method != V2_M_PATCH)
         return refuse(d->k, V2_INVALID_FIELD, "\"incr\" can only be used with PATCH");
     if (others != 0 || rq->if_match.ptr != NULL || rq->if_none_match.ptr != NULL)
@@ -254,6 +255,8 @@ static bool read_write_tags(struct keys_draft *d, const struct api_request *rq)
 static bool read_tags(struct keys_draft *d, const struct api_request *rq)
 {
     struct keys_request *k = d->k;
+    if (form_has(&d->form, FORM_ETAG)) /* its value only serves to make the URL unique */
+        k->tagged = true;
     if (rq->if_match.ptr == NULL && rq->if_none_match.ptr == NULL)
         return true;
     k->tagged = true;

@@ -148,7 +148,7 @@ static struct blob *render(const struct node *dir, struct span path,
 static const uint64_t known_names =
     FORM_BIT(FORM_SORTED) | FORM_BIT(FORM_QUORUM) | FORM_BIT(FORM_WAIT) | FORM_BIT(FORM_MIN_INDEX) |
     FORM_BIT(FORM_TIMEOUT) | FORM_BIT(FORM_RECURSIVE) | FORM_BIT(FORM_DEPTH) |
-    FORM_BIT(FORM_HIDDEN) | FORM_BIT(FORM_KEYS) | FORM_BIT(FORM_RAW);
+    FORM_BIT(FORM_HIDDEN) | FORM_BIT(FORM_KEYS) | FORM_BIT(FORM_RAW) | FORM_BIT(FORM_ETAG);
 
 static uint64_t options_of(const struct render_scope *s)
 {

@@ -398,9 +398,9 @@ static void handle_one(const struct api_call *call, struct api_result *out)
 
 const struct api_route trials_routes[] = {
     {"/v2/trials", handle_all, ACCESS_BY_HANDLER,
-     ROUTE_GET | ROUTE_POST | ROUTE_COUNTED | ROUTE_KEYS, "GET,POST"},
-    {"/v2/trials/offer", handle_offer, ACCESS_BY_HANDLER, ROUTE_GET | ROUTE_COUNTED | ROUTE_KEYS,
-     "GET"},
+     ROUTE_GET | ROUTE_POST | ROUTE_COUNTED | ROUTE_KEYS | ROUTE_NO_CACHE, "GET,POST"},
+    {"/v2/trials/offer", handle_offer, ACCESS_BY_HANDLER,
+     ROUTE_GET | ROUTE_COUNTED | ROUTE_KEYS | ROUTE_NO_CACHE, "GET"},
     {"/v2/trials", handle_one, ACCESS_BY_HANDLER,
      ROUTE_PUT | ROUTE_DELETE | ROUTE_BELOW | ROUTE_COUNTED, "PUT,DELETE"},
     {0},

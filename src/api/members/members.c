@@ -18,8 +18,8 @@ static void list(const struct roll *t, const struct api_call *call, struct api_r
     struct engine_status status;
     engine_status(call->api->engine, &status);
     blob_unref(status.name);
-    buf_printf(&reply->headers, "X-Copse-Started: %" PRId64 "\r\nCache-Control: no-cache\r\n",
-               status.start_ns);
+    buf_printf(&reply->headers, "X-Copse-Started: %" PRId64 "\r\n", status.start_ns);
+    reply->cache = CACHE_MUST_ASK;
     if (!api_tell_if_sick(call, reply) && call->rq->is_own_client)
         buf_lit(&reply->headers, "X-Copse-Quorum: true\r\n");
     reply->status = 200;

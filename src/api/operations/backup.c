@@ -55,6 +55,7 @@ static void send(struct backup *b, struct api_result *out)
 {
     out->reply.status = 200;
     out->reply.type = API_TYPE_NDJSON;
+    out->reply.cache = CACHE_MUST_NOT_STORE;
     out->reply.cluster_id = out->reply.has_etcd_index = true;
     out->reply.etcd_index = version_index(b->dump.version);
     out->listing = listing_of_dump(engine_store(b->engine), &b->dump);

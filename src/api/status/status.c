@@ -154,7 +154,7 @@ static void status_handle(const struct api_call *call, struct api_result *out)
 }
 
 const struct api_route status_routes[] = {
-    {"/v2/status", status_handle, ACCESS_PUBLIC, ROUTE_GET, "GET"},
+    {"/v2/status", status_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_NO_CACHE, "GET"},
     {"/metrics", metrics_handle, ACCESS_PUBLIC, ROUTE_GET | ROUTE_HEALTH, "GET"},
     {0},
 };

@@ -19,6 +19,12 @@ struct span cors_allow_origin(const char *allowed, struct span origin)
     return listed;
 }
 
+bool cors_depends_on_origin(const char *allowed)
+{
+    return allowed != NULL && allowed[0] != '\0' &&
+           cors_allow_origin(allowed, SPAN("")).ptr == NULL;
+}
+
 bool cors_is_foreign(const char *allowed, struct span origin, struct span host)
 {
     if (origin.len == 0)

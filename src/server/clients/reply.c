@@ -77,13 +77,29 @@ static void add_cors(struct buf *h, struct span origin, bool more, const struct 
  */
 static void add_page_headers(struct buf *h)
 {
-    add(h, SPAN("Cache-Control: "), SPAN("no-cache"));
     add(h, SPAN("Content-Security-Policy: "),
         SPAN("default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
              "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
              "require-trusted-types-for 'script'; trusted-types 'none'"));
     add(h, SPAN("Referrer-Policy: "), SPAN("no-referrer"));
     add(h, SPAN("X-Content-Type-Options: "), SPAN("nosniff"));
+}
+
+/* A plain read has no Cache-Control, because some users cache such reads on purpose. With an ETag
+ * it needs one, since HAProxy stores every response that has a tag. Vary keeps a cache from giving
+ * one caller's response to another. It must be one line, because nginx 1.22 reads only the last. */
+static void add_cache_headers(struct buf *h, const struct request *k, const struct api_reply *r)
+{
+    bool by_origin = cors_depends_on_origin(k->worker->server->conf.cors);
+
+    if (r->live || r->cache == CACHE_MUST_NOT_STORE)
+        add(h, SPAN("Cache-Control: "), SPAN("no-store"));
+    else if (r->has_etag || r->type >= API_TYPE_PAGE || r->cache == CACHE_MUST_ASK)
+        add(h, SPAN("Cache-Control: "), SPAN("no-cache"));
+    if (k->authorization.len > 0)
+        add(h, SPAN("Vary: "), by_origin ? SPAN("Authorization, Origin") : SPAN("Authorization"));
+    else if (by_origin)
+        add(h, SPAN("Vary: "), SPAN("Origin"));
 }
 
 /* Go's order: by name. */
@@ -100,10 +116,9 @@ static struct httpd_response head_of(struct request *k, const struct api_reply *
         add(h, SPAN("Allow: "), span_of(r->allow));
     if (type != NULL)
         add(h, SPAN("Content-Type: "), span_of(type));
-    if (r->live) {
-        add(h, SPAN("Cache-Control: "), SPAN("no-store"));
+    add_cache_headers(h, k, r);
+    if (r->live)
         add(h, SPAN("X-Accel-Buffering: "), SPAN("no"));
-    }
     if (r->location.len > 0)
         add(h, SPAN("Location: "), buf_as_span(&r->location));
     if (r->retry_after)
