@@ -164,7 +164,7 @@ static int read_source(struct copy *c)
 /* False also if the target cannot be read. */
 static bool is_target_a_value(struct copy *c)
 {
-    struct key_request request = {.method = "GET", .key = buf_cstr(&c->target)};
+    struct key_request request = {.method = "GET", .key = buf_cstr(&c->target), .is_fresh = true};
     struct event_reply e = {0};
     struct fail f = {0};
 

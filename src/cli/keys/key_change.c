@@ -106,7 +106,7 @@ static int change_key(struct session *s, const struct opts *o, const struct key_
 static int accept_directory(struct session *s, const char *key, struct event_reply *out,
                             struct fail *f)
 {
-    struct key_request r = {.method = "GET", .key = key};
+    struct key_request r = {.method = "GET", .key = key, .is_fresh = true};
     struct fail unread = {0};
 
     buf_lit(&r.query, "depth=0&keys&quorum=true");

@@ -30,6 +30,7 @@ static int send_read(struct session *s, const struct opts *o, const char *key, s
 {
     struct key_request r = {.method = "GET", .key = key, .is_past = at.len > 0};
     bool waits = opts_get(o, "min-index")->set;
+    bool asks_for_quorum = opts_flag(o, "quorum") || opts_flag(o, "consistent");
     int64_t timeout_ns = s->client.header_timeout_ns;
     uint64_t patience_s = timeout_ns > 0 ? (uint64_t)((timeout_ns - 1) / NS_PER_S) : UINT64_MAX;
 
@@ -39,8 +40,8 @@ static int send_read(struct session *s, const struct opts *o, const char *key, s
         pair_bool(&r.query, "keys", true); /* etcd ignores it, and sends the values too */
     if (strcmp(s->command, "get") == 0 && !opts_flag(o, "raw") && !session_is_etcdctl(s))
         pair_number(&r.query, "limit", 1); /* the key may turn out to be a large directory */
-    pair_bool(&r.query, "quorum",
-              kind == READ_LATEST || opts_flag(o, "quorum") || opts_flag(o, "consistent"));
+    pair_bool(&r.query, "quorum", kind == READ_LATEST || asks_for_quorum);
+    r.is_fresh = asks_for_quorum && !session_is_etcdctl(s); /* a plain read may be cached */
     if (opts_flag(o, "raw"))
         pair_bool(&r.query, "raw", true);
     pair_bool(&r.query, "recursive", opts_flag(o, "recursive"));

@@ -36,6 +36,7 @@ int account_ask_with(struct session *s, const char *method, const char *kind, co
         .method = method,
         .path = buf_as_span(&path),
         .query = query,
+        .is_fresh = strcmp(method, "GET") == 0 && !session_is_etcdctl(s),
         .body = body != NULL ? body->ptr : NULL,
         .body_bytes = body != NULL ? body->len : 0,
         .content_type = "application/json",

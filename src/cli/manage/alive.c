@@ -64,7 +64,8 @@ static bool shows_life(const struct http_exchange *x, bool is_local)
 /* Asks all endpoints at once, so that a frozen one does not use up the time. */
 static bool is_any_alive(struct session *s, bool is_local, struct buf *why)
 {
-    const struct client_request request = {.method = "GET", .path = SPAN("/livez")};
+    const struct client_request request = {
+        .method = "GET", .path = SPAN("/livez"), .is_fresh = true};
     struct client *c = &s->client;
 
     c->debug = opts_flag(s->global, "debug");

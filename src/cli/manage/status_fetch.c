@@ -68,7 +68,8 @@ static void take_response(struct http_exchange *x, struct fail *f)
 static void ask_all(const struct session *s, struct client *c, struct response *responses,
                     struct fail *f)
 {
-    const struct client_request request = {.method = "GET", .path = SPAN("/v2/status")};
+    const struct client_request request = {
+        .method = "GET", .path = SPAN("/v2/status"), .is_fresh = true};
     struct http_many *calls = http_many_new_servers(c->http, (unsigned)c->endpoints.count);
     int64_t patience_ns = opts_get(s->global, "timeout")->set ? c->header_timeout_ns : PATIENCE_NS;
     bool has_connected = false;

@@ -4,6 +4,7 @@
 #include "base/num.h"
 #include "base/proto/url.h"
 #include "base/proto/v2.h"
+#include "base/voice.h"
 #include "client/common/change_stream.h"
 #include "client/common/key_request.h"
 
@@ -20,6 +21,7 @@ int change_stream_ask(struct client *client, struct client_request request,
 {
     request.method = "GET";
     request.path = SPAN("/v2/watch");
+    request.is_fresh = voice_get() == VOICE_PLAIN; /* etcdctl's --debug shows the URL */
 
     int rc = client_do(client, &request, reply, f);
 

@@ -2,6 +2,7 @@
 #include "client/common/client.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/hash.h"
 #include "base/mem.h"
 #include "base/memory_advice.h"
 #include "base/num.h"
@@ -105,6 +106,7 @@ void client_fini(struct client *c)
 static void add_url(struct buf *url, const struct endpoint *to, const struct client_request *r)
 {
     struct buf path = {0}, clean = {0};
+    bool has_query = r->query != NULL && r->query[0] != '\0';
 
     buf_printf(&path, "%s", to->path);
     buf_span(&path, r->path);
@@ -113,8 +115,10 @@ static void add_url(struct buf *url, const struct endpoint *to, const struct cli
         clean.len--;
     buf_printf(url, "%s", to->root);
     url_escape_path(url, buf_as_span(&clean));
-    if (r->query != NULL && r->query[0] != '\0')
+    if (has_query)
         buf_printf(url, "?%s", r->query);
+    if (r->is_fresh)
+        buf_printf(url, "%cetag=%016llx", has_query ? '&' : '?', (unsigned long long)rand_u64());
     buf_fini(&path);
     buf_fini(&clean);
 }

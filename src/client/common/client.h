@@ -77,6 +77,10 @@ struct client_request {
     bool is_dry_run; /* it changes nothing, so it is repeated like a GET */
     bool has_password; /* in its body, which --debug then leaves out */
     bool keeps_cluster; /* it names an index, which means something else in another cluster */
+    /* No cache may answer this GET, because a command acts on the response or reports it as the
+     * present state. A random `etag` makes its URL unique, and asks /v2/keys for the ETag. Never
+     * set it for /v2/history or /v2/trials, which refuse unknown parameters. */
+    bool is_fresh;
     const char *header;
 };
 

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Servers send the ETag only in response to a condition. */
+/* Older servers send the ETag only in response to a condition. */
 #define ASK_ETAG "If-None-Match: \"18446744073709551615\""
 #define LISTING  "quorum=true&recursive=true&sorted=true"
 /* Of a listing, while binary values change between it and their own requests. */
@@ -43,6 +43,7 @@ static int get(struct client *c, struct client_request r, const char *at, struct
     r.method = "GET";
     r.path = buf_as_span(&path);
     r.query = buf_cstr(&query);
+    r.is_fresh = true;
     r.header = at == NULL ? r.header : NULL; /* the past has no ETag */
 
     int rc = client_do(c, &r, reply, f);

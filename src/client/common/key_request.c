@@ -61,6 +61,7 @@ int key_request_exchange(struct session *s, const struct key_request *r, struct 
         .wait = r->wait,
         .is_dry_run = r->is_dry_run,
         .keeps_cluster = r->keeps_cluster,
+        .is_fresh = r->is_fresh,
         .header = r->header,
     };
 

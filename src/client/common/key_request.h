@@ -18,6 +18,7 @@ struct key_request {
     bool wait;
     bool is_dry_run;
     bool keeps_cluster;
+    bool is_fresh;
 };
 
 /* Append `name=value` to a query or form. */

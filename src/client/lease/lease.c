@@ -150,7 +150,8 @@ int lease_resume(struct lease *l, struct client *c, const char *key, int64_t ttl
 /* Only the list of all leases has their times to live. Sets none if `node` is not in it. */
 static int read_ttl(struct lease *l, const json_t *node, struct fail *f)
 {
-    const struct client_request list = {.method = "GET", .path = span_of("/v2/leases")};
+    const struct client_request list = {
+        .method = "GET", .path = span_of("/v2/leases"), .is_fresh = true};
     struct http_reply reply = {0};
     json_t *root = NULL, *lease;
     size_t i;
@@ -178,7 +179,7 @@ static int refuse(struct fail *f, int code)
 int lease_take_over(struct lease *l, struct session *s, const char *key, const char *value,
                     struct fail *f)
 {
-    struct key_request request = {.method = "GET", .key = key};
+    struct key_request request = {.method = "GET", .key = key, .is_fresh = true};
     struct event_reply e;
 
     *l = (struct lease){.client = &s->client};

@@ -35,7 +35,7 @@ static int by_key(const void *a, const void *b)
 
 int leased_keys_fetch(struct client *c, struct leased_keys *out, struct fail *f)
 {
-    const struct client_request r = {.method = "GET", .path = SPAN("/v2/leases")};
+    const struct client_request r = {.method = "GET", .path = SPAN("/v2/leases"), .is_fresh = true};
     struct http_reply reply = {0};
     json_t *root = NULL;
     int rc = client_do(c, &r, &reply, f);

@@ -79,7 +79,8 @@ static bool follow_members(struct locker *l, struct fail *f)
 /* With an index, it waits for the first change after that. */
 static int get(struct locker *l, uint64_t index, struct event_reply *reply, struct fail *f)
 {
-    struct key_request request = {.method = "GET", .key = l->settings->lock.ptr, .wait = index > 0};
+    struct key_request request = {
+        .method = "GET", .key = l->settings->lock.ptr, .wait = index > 0, .is_fresh = index == 0};
     bool empty;
 
     pair_bool(&request.query, index > 0 ? "wait" : "quorum", true);

@@ -167,7 +167,7 @@ static int learn_by_writing(struct report_store *store, struct fail *f)
 /* Finds the index of the key. `*has_text` tells whether it has the newest report, without a ttl. */
 static int learn_index(struct report_store *store, bool *has_text, struct fail *f)
 {
-    struct key_request request = {.method = "GET", .key = store->key};
+    struct key_request request = {.method = "GET", .key = store->key, .is_fresh = true};
     struct event_reply reply;
     bool empty;
 

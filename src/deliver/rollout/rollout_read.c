@@ -62,11 +62,12 @@ static int list_keys(struct client *client, struct span directory, struct fetche
     struct http_reply reply = {0};
     struct listing nodes = {0};
     struct listing_node node;
-    const struct client_request request = {
-        .method = "GET",
-        .path = span_of(path),
-        .keep_slash = true,
-        .query = "hidden&keys&quorum=true&recursive=true&sorted=true"};
+    const struct client_request request = {.method = "GET",
+                                           .path = span_of(path),
+                                           .keep_slash = true,
+                                           .query =
+                                               "hidden&keys&quorum=true&recursive=true&sorted=true",
+                                           .is_fresh = true};
     int rc = client_do(client, &request, &reply, f);
 
     if (rc == 0)
