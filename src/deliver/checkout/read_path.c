@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "client/common/preview.h"
 #include "client/tree/key_path.h"
+#include "deliver/checkout/first_names.h"
 #include "deliver/checkout/git.h"
 #include "deliver/document/read.h"
 
@@ -12,8 +13,6 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define IGNORED_SHOWN 3
 
 /* A file or directory that is being read. */
 struct level {
@@ -27,9 +26,8 @@ struct reader {
     const struct read_path *source;
     struct document *out;
     const struct level *top;
-    json_t *tracked, *ignored; /* as git.h fills them */
-    size_t ignored_count;      /* of the files that were read */
-    struct buf ignored_names;  /* the first of those */
+    json_t *tracked, *ignored;        /* as git.h fills them */
+    struct first_names ignored_names; /* of the files that were read */
 };
 
 static bool refuse_errno(struct document *d, int number)
@@ -158,10 +156,8 @@ static void find_ignored(const struct reader *r, const struct level *dir)
 
 static void note_ignored(struct reader *r, const struct level *level)
 {
-    if (json_object_get(r->ignored, level->real) == NULL || r->ignored_count++ >= IGNORED_SHOWN)
-        return;
-    buf_span(&r->ignored_names, r->ignored_count > 1 ? SPAN(", ") : SPAN(""));
-    preview_text(&r->ignored_names, span_from(place_of(r, level), 1));
+    if (json_object_get(r->ignored, level->real) != NULL)
+        first_names_add(&r->ignored_names, span_from(place_of(r, level), 1));
 }
 
 /* This warning comes first, and does not count toward DOCUMENT_WARNINGS_MAX. */
@@ -169,12 +165,11 @@ static void warn_of_ignored(struct reader *r)
 {
     struct buf text = {0};
 
-    if (r->ignored_count == 0)
+    if (r->ignored_names.count == 0)
         return;
     preview_text(&text, span_of(r->top->path));
-    buf_printf(&text, " has files that git ignores: %s", buf_cstr(&r->ignored_names));
-    if (r->ignored_count > IGNORED_SHOWN)
-        buf_printf(&text, " and %zu more", r->ignored_count - IGNORED_SHOWN);
+    buf_lit(&text, " has files that git ignores: ");
+    first_names_write(&r->ignored_names, &text);
     buf_lit(&text, "; add --git to leave them out, or --git=false if they are meant\n");
     buf_span(&text, buf_as_span(&r->out->warnings));
     buf_fini(&r->out->warnings);
@@ -304,7 +299,7 @@ static bool read_top(const struct read_path *source, struct level top, struct do
     warn_of_ignored(&r);
     json_decref(r.tracked);
     json_decref(r.ignored);
-    buf_fini(&r.ignored_names);
+    first_names_fini(&r.ignored_names);
     free(real);
     return good;
 }

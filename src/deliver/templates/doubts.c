@@ -3,6 +3,7 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "client/tree/key_path.h"
+#include "deliver/document/switch_word.h"
 #include "deliver/templates/nested_json.h"
 #include "deliver/templates/secrets.h"
 
@@ -44,11 +45,6 @@ static bool looks_false(struct span text)
     return span_eq_nocase(text, "false");
 }
 
-/* For the words that are booleans in YAML 1.1, and so in Ansible. */
-#define SWITCH_DOUBT(word, effect, boolean)                                                        \
-    word " is a string, which " effect "; write \"" word                                           \
-         "\" in quotes if the template prints it, or " boolean " if it tests it"
-
 static bool is_whole_secret(const struct document_node *node)
 {
     return node->place.is_secret && node->place.line == 0;
@@ -56,12 +52,12 @@ static bool is_whole_secret(const struct document_node *node)
 
 static const char *find_false_string(const struct recipe *recipe, const struct document_node *node)
 {
+    const struct switch_word *word = switch_word_of(node);
+
     if (is_whole_secret(node))
         return NULL;
-    if (node->is_unquoted && span_eq_nocase(node->text, "no"))
-        return SWITCH_DOUBT("no", "a template takes as true", "false");
-    if (node->is_unquoted && span_eq_nocase(node->text, "off"))
-        return SWITCH_DOUBT("off", "a template takes as true", "false");
+    if (word != NULL && !word->means_true)
+        return word->warning;
     if ((node->is_unquoted || node->is_variable) && node->kind == DOCUMENT_STRING &&
         span_eq_nocase(node->text, "false"))
         return "this is a string, which a template takes as true; write false in small letters "
@@ -94,12 +90,10 @@ void doubts_of_truth(const struct recipe *recipe, struct document *d)
 void doubts_of_yes(struct document *d)
 {
     for (const struct document_node *node = d->nodes; node < d->nodes + d->count; node++) {
-        if (!node->is_unquoted || is_whole_secret(node))
-            continue;
-        if (span_eq_nocase(node->text, "yes"))
-            warn_at(d, node, SWITCH_DOUBT("yes", "does not equal true", "true"));
-        else if (span_eq_nocase(node->text, "on"))
-            warn_at(d, node, SWITCH_DOUBT("on", "does not equal true", "true"));
+        const struct switch_word *word = switch_word_of(node);
+
+        if (word != NULL && word->means_true && !is_whole_secret(node))
+            warn_at(d, node, word->warning);
     }
 }
 

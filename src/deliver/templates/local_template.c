@@ -4,16 +4,15 @@
 #include "base/mem.h"
 #include "base/saved_text.h"
 #include "client/tree/key_path.h"
+#include "deliver/checkout/editor_files.h"
 #include "deliver/checkout/lost_modes.h"
 #include "deliver/checkout/read_path.h"
 #include "deliver/templates/template.h"
 
-#include <fnmatch.h>
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 /* A key has no final slash, and only the root has a single character. The caller frees it. */
 static char *key_of(const char *path)
@@ -23,26 +22,6 @@ static char *key_of(const char *path)
     while (bytes > 1 && path[bytes - 1] == '/')
         bytes--;
     return mem_printf("%s%.*s", bytes == 1 && path[0] != '/' ? "./" : "", bytes, path);
-}
-
-/* Backups of files that are only copied do not count, because they may be meant for delivery. */
-static bool is_left_by_editor(const char *path)
-{
-    /* Those of Emacs, Vim, nano and Kate: for templates, and then for files for inclusion. */
-    static const char *const patterns[] = {
-        "?*.j[2q]~",           "?*.j[2q].~[0-9]*~", "?*.j[2q].bak", "?*.j[2q].save",
-        "?*.j[2q].save.[0-9]", ".#*.j[2q]",         "#*.j[2q]#",    ".*.j[2q].sw[a-p]",
-        ".*.j[2q].un~",        ".*.j[2q].kate-swp", ".#_*",         "#_*#",
-        "._*.sw[a-p]",         "._*.un~",           "._*.kate-swp",
-    };
-    const char *name = strrchr(path, '/') + 1;
-
-    for (size_t i = 0; i < CP_COUNT(patterns); i++) {
-        if (fnmatch(patterns[i], name, 0) == 0)
-            return true;
-    }
-    /* Emacs locks any file with a link that leads nowhere. */
-    return strncmp(name, ".#", 2) == 0 && access(path, F_OK) != 0;
 }
 
 static bool read_files(const char *key, struct document *files, struct inputs **out)

@@ -1,0 +1,21 @@
+#include "deliver/document/switch_word.h"
+
+#define WARNING(word, effect, boolean)                                                             \
+    word " is a string, which " effect "; write \"" word                                           \
+         "\" in quotes if the template prints it, or " boolean " if it tests it"
+
+static const struct switch_word words[] = {
+    {"no", false, WARNING("no", "a template takes as true", "false")},
+    {"off", false, WARNING("off", "a template takes as true", "false")},
+    {"yes", true, WARNING("yes", "does not equal true", "true")},
+    {"on", true, WARNING("on", "does not equal true", "true")},
+};
+
+const struct switch_word *switch_word_of(const struct document_node *node)
+{
+    for (size_t i = 0; node->is_unquoted && i < CP_COUNT(words); i++) {
+        if (span_eq_nocase(node->text, words[i].word))
+            return &words[i];
+    }
+    return NULL;
+}

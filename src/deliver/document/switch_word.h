@@ -1,0 +1,14 @@
+/* The words no, off, yes and on. They are booleans in YAML 1.1, and so in Ansible, but strings
+ * here. Pure. */
+#pragma once
+
+#include "deliver/document/document.h"
+
+struct switch_word {
+    const char *word; /* in small letters */
+    bool means_true;
+    const char *warning; /* what a template makes of it, and what to write in its place */
+};
+
+/* Returns NULL unless the node is such a word, in any case and without quotes. */
+const struct switch_word *switch_word_of(const struct document_node *node);
