@@ -57,7 +57,7 @@ static void try_push(document_reader *reader, struct span bytes)
 
     if (good)
         check_merge(&d);
-    good = good && source_tree_add_keys(&keys, &d, SPAN("/top"), &(struct exclude){0});
+    good = good && source_tree_add_keys(&keys, &d, &(struct read_path){.key = "/top"});
     CP_ASSERT(good == (d.error.len == 0));
     if (good)
         check_tree(&keys);

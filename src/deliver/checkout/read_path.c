@@ -3,6 +3,7 @@
 #include "base/file.h"
 #include "client/common/preview.h"
 #include "client/tree/key_path.h"
+#include "deliver/checkout/editor_files.h"
 #include "deliver/checkout/first_names.h"
 #include "deliver/checkout/git.h"
 #include "deliver/document/read.h"
@@ -26,8 +27,8 @@ struct reader {
     const struct read_path *source;
     struct document *out;
     const struct level *top;
-    json_t *tracked, *ignored;        /* as git.h fills them */
-    struct first_names ignored_names; /* of the files that were read */
+    json_t *tracked, *ignored;                      /* as git.h fills them */
+    struct first_names ignored_names, editor_names; /* of the files that were read */
 };
 
 static bool refuse_errno(struct document *d, int number)
@@ -154,10 +155,14 @@ static void find_ignored(const struct reader *r, const struct level *dir)
     document_warn(r->out, e.text);
 }
 
-static void note_ignored(struct reader *r, const struct level *level)
+static void note_unwanted(struct reader *r, const struct level *level)
 {
+    struct span name = span_from(place_of(r, level), 1);
+
     if (json_object_get(r->ignored, level->real) != NULL)
-        first_names_add(&r->ignored_names, span_from(place_of(r, level), 1));
+        first_names_add(&r->ignored_names, name);
+    if (r->source->warns_of_template_slips && is_left_by_editor(level->path))
+        first_names_add(&r->editor_names, name);
 }
 
 /* This warning comes first, and does not count toward DOCUMENT_WARNINGS_MAX. */
@@ -174,6 +179,24 @@ static void warn_of_ignored(struct reader *r)
     buf_span(&text, buf_as_span(&r->out->warnings));
     buf_fini(&r->out->warnings);
     r->out->warnings = text;
+}
+
+/* The advice needs --delete, because these files are stored by the time the user reads it. For the
+ * same reason, --exclude would not help. */
+static void warn_of_editor_files(const struct reader *r)
+{
+    struct buf *out = &r->out->warnings;
+
+    if (r->editor_names.count == 0)
+        return;
+    preview_text(out, span_of(r->top->path));
+    buf_lit(out, " has editors' backups or swap files, which pull --template would deliver "
+                 "unrendered: ");
+    first_names_write(&r->editor_names, out);
+    buf_lit(out, "; delete them");
+    if (r->source->selection != READ_PATH_TRACKED)
+        buf_lit(out, ", or add --git if git does not track them");
+    buf_lit(out, ", and push with --delete, which removes all keys that the source lacks\n");
 }
 
 /* ---- directories ---- */
@@ -222,9 +245,9 @@ static bool read_entry(struct reader *r, const struct level *dir, const char *en
     struct span name = span_from(span_of(level.path), strlen(level.path) - strlen(entry));
 
     if (!is_tracked(r, &level) || exclude_has(&r->source->exclude, place_of(r, &level)) ||
-        (r->source->skips != NULL && r->source->skips(level.path)))
+        (r->source->skips_editor_files && is_left_by_editor(level.path)))
         return true;
-    note_ignored(r, &level);
+    note_unwanted(r, &level);
     d->place.origin = span_of(level.path);
     if (lstat(level.path, &level.status) < 0)
         return refuse_errno(d, errno);
@@ -297,9 +320,11 @@ static bool read_top(const struct read_path *source, struct level top, struct do
                                              : read_only_file(source, out, top.status.st_mode));
 
     warn_of_ignored(&r);
+    warn_of_editor_files(&r);
     json_decref(r.tracked);
     json_decref(r.ignored);
     first_names_fini(&r.ignored_names);
+    first_names_fini(&r.editor_names);
     free(real);
     return good;
 }

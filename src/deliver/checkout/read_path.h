@@ -9,12 +9,13 @@ struct read_path {
     const char *format; /* the value of --format, or NULL */
     const char *key;    /* its suffix says whether one value is a document */
     struct exclude exclude;
-    bool (*skips)(const char *path); /* leaves out more entries of a directory; or NULL */
     /* The default is all files, with a warning of ignored ones; --git=false says that all are
      * meant. */
     enum { READ_PATH_DEFAULT, READ_PATH_ALL, READ_PATH_TRACKED } selection;
-    bool follows_links, allows_empty;
+    bool follows_links, allows_empty, skips_editor_files;
     bool checks_documents; /* warns of files that pull --typed cannot read */
+    /* Warns of editors' files, and of no, off, yes and on in a YAML file that becomes keys. */
+    bool warns_of_template_slips;
 };
 
 /* Fills the empty `out`. A directory is a map, and a file that is taken as it is a string. Their

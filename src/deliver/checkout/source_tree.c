@@ -3,6 +3,8 @@
 #include "base/json/jsonw.h"
 #include "base/num.h"
 #include "base/proto/limits.h"
+#include "deliver/checkout/first_names.h"
+#include "deliver/document/switch_word.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -15,12 +17,13 @@ enum loss { LOSS_EMPTY_LIST, LOSS_NULL, LOSS_NUMBERED_MAP, LOSS_COUNT };
 struct walk {
     struct document *document;
     struct tree_input *out;
-    const struct exclude *exclude;
+    const struct read_path *source;
     struct buf key;   /* empty for the root */
     size_t depth;     /* of that key */
     size_t top_bytes; /* of the key of the push */
     size_t bytes;
     uint32_t first_line[LOSS_COUNT]; /* 0: there is none */
+    struct first_names switch_words;
 };
 
 /* NULL if the name is good. pull must be able to make a file of it. */
@@ -106,17 +109,46 @@ static void warn_of_losses(struct walk *w)
     buf_fini(&text);
 }
 
+/* A key does not record whether its word had quotes, so pull cannot warn of it later. A .env file
+ * has no booleans, so these words are the usual way to write a switch there. */
+static void note_switch_word(struct walk *w, const struct document_node *node)
+{
+    const struct switch_word *word = switch_word_of(node);
+    char text[32];
+
+    if (word == NULL || node->is_variable || !w->source->warns_of_template_slips)
+        return;
+    snprintf(text, sizeof(text), "%s (line %u)", word->word, node->place.line);
+    first_names_add(&w->switch_words, span_of(text));
+}
+
+static void warn_of_switch_words(struct walk *w)
+{
+    struct buf text = {0};
+
+    if (w->switch_words.count == 0)
+        return;
+    buf_lit(&text, "a template gets a string, not a boolean, for ");
+    first_names_write(&w->switch_words, &text);
+    buf_lit(&text, "; write false or true if the template tests the value, or put the word in "
+                   "quotes if it prints it");
+    w->document->place.line = 0;
+    document_warn(w->document, buf_cstr(&text));
+    buf_fini(&text);
+}
+
 static bool add_node(struct walk *w, const struct document_node *node)
 {
     bool is_list = node->kind == DOCUMENT_LIST;
     size_t key_bytes = w->key.len, position = 0;
 
-    if (exclude_has(w->exclude, span_from(buf_as_span(&w->key), w->top_bytes)))
+    if (exclude_has(&w->source->exclude, span_from(buf_as_span(&w->key), w->top_bytes)))
         return true;
     w->bytes += key_bytes + node->text.len;
     if (w->bytes > DOCUMENT_BYTES_MAX)
         return document_refuse_size(w->document);
     note_loss(w, node);
+    note_switch_word(w, node);
 
     struct tree_entry *entry =
         tree_input_add(w->out, document_is_container(node) ? TREE_DIR : TREE_FILE,
@@ -172,17 +204,19 @@ static bool add_top(struct walk *w)
     return false;
 }
 
-bool source_tree_add_keys(struct tree_input *out, struct document *d, struct span key,
-                          const struct exclude *exclude)
+bool source_tree_add_keys(struct tree_input *out, struct document *d,
+                          const struct read_path *source)
 {
-    struct walk w = {.document = d, .out = out, .exclude = exclude};
-    bool good = enter_top(&w, key) && add_top(&w);
+    struct walk w = {.document = d, .out = out, .source = source};
+    bool good = enter_top(&w, span_of(source->key)) && add_top(&w);
 
     if (good) {
         warn_of_losses(&w);
+        warn_of_switch_words(&w);
         tree_input_sort(out);
     }
     buf_fini(&w.key);
+    first_names_fini(&w.switch_words);
     return good;
 }
 
@@ -200,8 +234,7 @@ int source_tree_read_options(const struct opts *o, struct read_path *out, struct
 bool source_tree_read(struct tree_input *out, const struct read_path *source, struct buf *why)
 {
     struct document d = {0};
-    bool good = read_path(source, &d) &&
-                source_tree_add_keys(out, &d, span_of(source->key), &source->exclude);
+    bool good = read_path(source, &d) && source_tree_add_keys(out, &d, source);
     bool has_values = false;
 
     for (size_t i = 0; i < out->count; i++)

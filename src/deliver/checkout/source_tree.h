@@ -23,6 +23,6 @@ int source_tree_read_options(const struct opts *o, struct read_path *out,
 bool source_tree_read(struct tree_input *out, const struct read_path *source,
                       struct buf *why) CP_MUST_CHECK;
 
-/* Adds the nodes of `d` as entries, the top at `key`. The error and warnings go to `d`. */
-bool source_tree_add_keys(struct tree_input *out, struct document *d, struct span key,
-                          const struct exclude *exclude) CP_MUST_CHECK;
+/* Adds the nodes of `d` as entries, the top at `source->key`. Errors and warnings go to `d`. */
+bool source_tree_add_keys(struct tree_input *out, struct document *d,
+                          const struct read_path *source) CP_MUST_CHECK;

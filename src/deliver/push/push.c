@@ -319,7 +319,9 @@ static enum exit_status read_options(struct push *p)
                                    .format = opts_get(o, "format")->text,
                                    .key = o->args[1],
                                    .allows_empty = opts_flag(o, "allow-empty"),
-                                   .checks_documents = true};
+                                   .checks_documents = true,
+                                   /* Without a terminal, cron would send mail. */
+                                   .warns_of_template_slips = isatty(STDERR_FILENO) != 0};
     if (source_tree_read_options(o, &p->source, &e) != 0)
         return session_refuse(e.text);
     p->rules = (struct push_rules){.deletes = opts_flag(o, "delete"),

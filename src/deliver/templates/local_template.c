@@ -4,7 +4,6 @@
 #include "base/mem.h"
 #include "base/saved_text.h"
 #include "client/tree/key_path.h"
-#include "deliver/checkout/editor_files.h"
 #include "deliver/checkout/lost_modes.h"
 #include "deliver/checkout/read_path.h"
 #include "deliver/templates/template.h"
@@ -29,7 +28,7 @@ static bool read_files(const char *key, struct document *files, struct inputs **
     const struct read_path source = {.path = key,
                                      .key = key,
                                      .format = "raw",
-                                     .skips = is_left_by_editor,
+                                     .skips_editor_files = true,
                                      .selection = READ_PATH_ALL,
                                      .follows_links = true};
 
