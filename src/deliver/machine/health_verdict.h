@@ -16,7 +16,11 @@
  *                              the newest fails after the proven one has failed
  *
  * A version that passes a bake stays. Without a proven version there are no shifts: the newest
- * bakes until it passes. A trial has one attempt, and gets no verdict.
+ * bakes until it passes. A trial has one attempt, and gets no verdict. A canary that has passed its
+ * bake still fails if it becomes unhealthy before the trial ends.
+ *
+ * The second attempt follows a random pause of at most a bake, so that a fleet does not make it all
+ * at once.
  *
  * The shifts of the proven version double from 10 s up to 10 minutes, so that a long outage causes
  * few restarts. If a delivery or reload fails, it is retried until the shift ends.
@@ -37,11 +41,15 @@
  *     newest's shift   The allowance, but at least 10 s. Without a measurement, the shifts double
  *                      from 10 s up to a minute, so a slow service gets enough time in the end.
  *
+ * While a bake is patient, a reload that fails is retried too.
+ *
  * The proven version needs a whole bake only in its shift. At other times its bake ends with the
  * first pass, or with the third failure.
  *
  * Between bakes, a watching machine runs CMD at each heartbeat. Three failures in a row of the
- * same version make it unhealthy, during a bake too, and one pass ends that. */
+ * same version make it unhealthy, during a bake too, and one pass ends that. After a failure, CMD
+ * runs once a second. Once the machine is unhealthy, that pause doubles up to the heartbeat. CMD
+ * never runs during a grace. */
 #pragma once
 
 #include "deliver/machine/saved_state.h"

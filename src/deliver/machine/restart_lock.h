@@ -8,6 +8,8 @@
  *          └───────────────────────────────────────────────────────────────────────┘
  *              the version is judged, and CMD passes; without CMD, the grace is over
  *
+ * A machine that has never had files needs no lock.
+ *
  * A machine whose service is down changes its files without the lock. To find out whether the
  * service is down, CMD runs once a second. Failures count once the service has had its start time.
  * A failure that begins during the wait must also last RESTART_LOCK_OUTAGE_MS. Otherwise a short
@@ -22,7 +24,8 @@
  *
  * A holder must give the lock back some time. So once it has reloaded, new live data wait until it
  * has the lock again. New versions wait after RESTART_LOCK_RELOADS_MAX reloads, unless the service
- * fails. A holder that loses the lock asks for it again, but may go back without it.
+ * fails. A holder that loses the lock asks for it again, but may go back without it. So may a
+ * canary that is stopped or has lost the servers.
  *
  * A pull that is stopped while keeping leaves the lock to the next one. That pull starts idle, and
  * goes to keeping if the servers confirm that the lock with this number still exists. */

@@ -3,6 +3,10 @@
  * After status 6, a CI job undoes the change. So 6 needs evidence: a machine that was well has
  * refused this change, or keeps failing on it and blames it. These are no evidence: silence, a
  * machine's own trouble, an older failure, and a failure that a later change may have caused.
+ * Nor is a failure before the second attempt, or one that the proven version shares.
+ *
+ * rollout does not wait for a machine that has failed for good. If that machine is unhealthy and
+ * holds a lock, rollout does not wait for those that need the lock either.
  *
  * After status 0, a CI job goes on to production. So 0 needs all of this:
  *   - The change is still in place.
