@@ -376,7 +376,8 @@ int plan_renewal(struct plan *plan, bool sets_hosts, struct err *e)
     steps_write(&plan->steps, c, plan->folder.path);
     buf_printf(&plan->steps, "%s lasts %" PRId64 " more days.\n",
                a->is_foreign ? "The CA in ca.pem is your own, so init does not renew it. It"
-                             : "Give clients the new ca.pem. The one that it replaces",
+                             : "Give clients the new ca.pem, but keep any other CAs in their "
+                               "files.\nThe CA certificate that it replaces",
                a->days_left > 0 ? a->days_left : 0);
     return rc;
 }

@@ -439,27 +439,46 @@ static void create_cluster(const struct steps *s)
 }
 
 /* The renewed CA differs from the old one in most lines, so only a count shows that the operator
- * has added another CA on the host. */
+ * has added another CA on the host. The check needs no leader, because the certificates of the
+ * other members may have expired. It does not use admin/env, because the cluster may have only its
+ * certificates from init. */
+static void renew_member(const struct steps *s, const struct planned_member *m)
+{
+    buf_printf(s->out,
+               "\nKeep the ca.pem of %s as ca.pem.old, and count the CAs in it and in the new "
+               "file. If the first number is higher,\nadd the others to the new file before you "
+               "go on, or %s would refuse everyone who relies on them:\n\n"
+               "  ssh -n %s 'f=/etc/copse/ca.pem; " KEEP_FILE "' | grep -c BEGIN - ",
+               m->name, m->name, m->at.host);
+    settings_path(s->out, s->dir, m->name, "ca.pem\n");
+    buf_printf(s->out,
+               "\nCopy the files, and wait until %s logs tls.reloaded. Stop if it also logs "
+               "tls.doubtful:\n\n  scp ",
+               m->name);
+    settings_path(s->out, s->dir, m->name, "cert.pem ");
+    add_copy(s, m, "ca.pem");
+    buf_char(s->out, '\n');
+    on_host(s, m,
+            "for i in $(seq 30); do sleep 1; journalctl -u copse --since \"@$(stat -c %Y "
+            "/etc/copse/cert.pem)\" | grep -E \"tls.(reloaded|doubtful)\" && exit; done; "
+            "exit 1");
+    buf_lit(s->out, "\nCheck that clients accept the certificate. Write http if the client port "
+                    "has no TLS:\n\n");
+    ask(s, m);
+    buf_lit(s->out, " --ca-file ");
+    settings_path(s->out, s->dir, "", "ca.pem status | grep 'members up'\n");
+}
+
 static void renew(const struct steps *s)
 {
     const struct member_list *list = &s->change->after;
 
-    buf_lit(s->out, "Copy cert.pem and ca.pem to each member. No restart is needed.\n");
-    for (const struct planned_member *m = list->members; m < list->members + list->n; m++) {
-        if (!is_service(s, m))
-            continue;
-        buf_printf(s->out,
-                   "The next command keeps the host's ca.pem as ca.pem.old, and counts the CAs "
-                   "in it and in the new file.\nIf the first number is higher, add the CAs that "
-                   "you still need to the new file before you go on:\n\n"
-                   "  ssh -n %s 'f=/etc/copse/ca.pem; " KEEP_FILE "' | grep -c BEGIN - ",
-                   m->at.host);
-        settings_path(s->out, s->dir, m->name, "ca.pem\n");
-        buf_lit(s->out, "  scp ");
-        settings_path(s->out, s->dir, m->name, "cert.pem ");
-        add_copy(s, m, "ca.pem");
-        buf_lit(s->out, "\n\n");
-    }
+    buf_lit(s->out, "Copy cert.pem and ca.pem to one member at a time, and go on only if each "
+                    "command succeeds. No restart is needed.\n");
+    for (const struct planned_member *m = list->members; m < list->members + list->n; m++)
+        if (is_service(s, m))
+            renew_member(s, m);
+    buf_char(s->out, '\n');
 }
 
 void steps_write(struct buf *out, const struct planned_change *c, const char *dir)

@@ -45,7 +45,7 @@ def test_a_renewal_keeps_a_ca_that_was_added_on_a_host(lan):
     lan.must("copse init renewed m1=10.0.0.7 && copse init other unused=localhost")
     before = lan.must("cat renewed/m1/ca.pem other/ca.pem")
     lan.write("10.0.0.7/etc/copse/ca.pem", before)
-    counts, _ = map(lan.must, re.findall(r"^  (\S.*)", lan.must("copse init renewed --renew"), re.M))
+    counts, _ = map(lan.must, re.findall(r"^  (\S.*)", lan.must("copse init renewed --renew"), re.M)[:2])
     assert re.findall(r":(\d)$", counts, re.M) == ["2", "1"], counts
     assert lan.must("ssh 10.0.0.7 cat /etc/copse/ca.pem.old") == before
     assert lan.must("ssh 10.0.0.7 cat /etc/copse/ca.pem") == lan.must("cat renewed/m1/ca.pem")

@@ -128,8 +128,11 @@ def test_repairs_are_short(_):
 
 
 def test_renew(top):
-    renew, *for_m1 = written("renew-certificates", [1, 2, 3])
-    compare(top, THREE, " ".join(renew[3:]), [*for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)])
+    """Each member is checked before the next one gets its files."""
+    printed = printed_by(top, THREE, "copse init prod --renew".split())
+    for_m1 = printed[:4]
+    assert [words[0] for words in for_m1] == ["ssh", "scp", "ssh", "copse"] and "https://10.0.0.1:2379" in for_m1[-1]
+    assert printed == [*for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)]
 
 
 def test_set_up(top):

@@ -165,7 +165,9 @@ def change_ca(site, steps):
     before, old_ca = list(map(served_certificate, site.members)), sh("cat %s/ca.pem" % certificates_of(site))
     steps.cast(texts={"prod": certificates_of(site)})
     with clients_keep_running(site):
-        steps.type_before(8)
+        steps.type_before(6)
+        one_at_a_time(site, steps, 6)
+        steps.type(7)
     one_at_a_time(site, steps, 8, 9)
     check_that_members_serve_their_files(site, before)
     for host in MACHINE, *(m.host for m in site.members):
