@@ -10,10 +10,9 @@
 
 static void server(struct buf *b, struct engine *e, const struct engine_figures *f)
 {
-    metric_gauge(b, "etcd_server_has_leader",
-                 "Whether or not a leader exists. 1 is existence, 0 is not.", engine_has_leader(e));
-    metric_gauge(b, "etcd_server_is_leader",
-                 "Whether or not this member is a leader. 1 if is, 0 otherwise.",
+    metric_gauge(b, "etcd_server_has_leader", "1 if this member has a leader.",
+                 engine_has_leader(e));
+    metric_gauge(b, "etcd_server_is_leader", "1 if this member is the leader.",
                  f->now[FIGURE_IS_LEADER]);
     metric_counter(b, "etcd_server_leader_changes_seen_total", "The number of leader changes seen.",
                    f->now[FIGURE_LEADER_CHANGES]);
@@ -23,25 +22,27 @@ static void server(struct buf *b, struct engine *e, const struct engine_figures 
     metric_counter(b, "etcd_server_proposals_applied_total",
                    "The index of the last entry of the log that is applied.",
                    f->now[FIGURE_APPLIED]);
-    metric_gauge(b, "etcd_server_proposals_pending", "The current number of pending proposals.",
+    metric_gauge(b, "etcd_server_proposals_pending", "Writes that wait for their result.",
                  f->now[FIGURE_PENDING]);
-    metric_counter(b, "etcd_server_proposals_failed_total",
-                   "The total number of failed proposals seen.", f->now[FIGURE_FAILED]);
+    metric_counter(b, "etcd_server_proposals_failed_total", "Writes that were given up.",
+                   f->now[FIGURE_FAILED]);
     metric_gauge(b, "copse_engine_queue_messages",
-                 "Requests and answers that the engine has not taken yet.", f->queue);
+                 "Requests and messages that wait to be processed.", f->queue);
     metric_gauge(b, "copse_cluster_voters", "Members whose votes count for the quorum.",
                  f->now[FIGURE_VOTERS]);
     metric_gauge(b, "copse_cluster_standbys", "Members that catch up before they get a vote.",
                  f->now[FIGURE_STANDBYS]);
-    metric_counter(b, "copse_raft_term_total", "The term of raft, which counts elections.",
-                   engine_raft_term(e));
+    metric_counter(b, "copse_raft_term_total",
+                   "The current Raft term, which grows with each election.", engine_raft_term(e));
 
     char label[METRIC_LABEL_BYTES];
     metric_head(b, "etcd_server_id", "gauge", "Server or member ID in hexadecimal format.");
     metric_u64(b, "etcd_server_id", metric_label_id(label, "server_id", engine_member_id(e)), 1);
-    metric_head(b, "etcd_server_version", "gauge", "Which version of etcd's API is served.");
+    metric_head(b, "etcd_server_version", "gauge",
+                "The version of etcd that clients see for this server.");
     metric_u64(b, "etcd_server_version", "server_version=\"" COMPAT_SERVER "\"", 1);
-    metric_head(b, "etcd_cluster_version", "gauge", "Which version of etcd's API is served.");
+    metric_head(b, "etcd_cluster_version", "gauge",
+                "The version of etcd that clients see for the cluster.");
     metric_u64(b, "etcd_cluster_version", "cluster_version=\"3.4\"", 1);
 }
 
@@ -54,17 +55,17 @@ static void followers(struct buf *b, struct engine *e)
     if (n == 0)
         return;
     metric_head(b, "copse_follower_match_index", "gauge",
-                "The last entry of the log that a follower is known to have.");
+                "On the leader: the last log entry that the follower is known to have.");
     for (unsigned i = 0; i < n; i++)
         metric_u64(b, "copse_follower_match_index", metric_label_id(label, "follower", f[i].id),
                    f[i].match);
     metric_head(b, "copse_follower_append_seconds", "gauge",
-                "How long the last append to a follower took to be answered.");
+                "On the leader: how long the follower took to confirm the last entries.");
     for (unsigned i = 0; i < n; i++)
         metric_seconds(b, "copse_follower_append_seconds",
                        metric_label_id(label, "follower", f[i].id), f[i].now_ns);
     metric_head(b, "copse_follower_append_failures_total", "counter",
-                "Appends that could not be sent to a follower.");
+                "On the leader: messages with entries that could not be sent to the follower.");
     for (unsigned i = 0; i < n; i++)
         metric_u64(b, "copse_follower_append_failures_total",
                    metric_label_id(label, "follower", f[i].id), f[i].fail);
@@ -73,14 +74,14 @@ static void followers(struct buf *b, struct engine *e)
 static void disk(struct buf *b, const struct engine_figures *f)
 {
     metric_head(b, "etcd_disk_wal_fsync_duration_seconds", "histogram",
-                "The latency distributions of fsync called by WAL.");
+                "The time of each sync of the write-ahead log. It should stay below 0.02.");
     metric_histogram(b, "etcd_disk_wal_fsync_duration_seconds", NULL, &f->log->sync);
     metric_counter(b, "etcd_disk_wal_write_bytes_total", "Total number of bytes written in WAL.",
                    metric_get(&f->log->written_bytes));
-    metric_gauge(b, "copse_disk_full",
-                 "1 if the log has no room to grow.", f->log_full);
+    metric_gauge(b, "copse_disk_full", "1 while the write-ahead log has no room to grow.",
+                 f->log_full);
     metric_head(b, "etcd_debugging_snap_save_total_duration_seconds", "histogram",
-                "The total latency distributions of save called by snapshot.");
+                "The time to write a snapshot.");
     metric_histogram(b, "etcd_debugging_snap_save_total_duration_seconds", NULL, f->snapshot);
     metric_counter(b, "copse_snapshot_failures_total", "Snapshots that could not be written.",
                    f->now[FIGURE_SNAPSHOT_FAILED]);
@@ -123,8 +124,8 @@ static void writes(struct buf *b, struct engine *e, bool failed)
     const char *name =
         failed ? "etcd_debugging_store_writes_failed_total" : "etcd_debugging_store_writes_total";
     metric_head(b, name, "counter",
-                failed ? "Failed write actions (e.g. set/compareAndDelete), seen by this member."
-                       : "Total number of writes (e.g. set/compareAndDelete) seen by this member.");
+                failed ? "Writes that failed, for example on a condition."
+                       : "Writes that succeeded.");
     for (size_t i = 0; i < CP_COUNT(actions); i++)
         metric_u64(b, name, actions[i].labels, engine_count(e, actions[i].ok + failed));
 }
@@ -134,32 +135,34 @@ static void store(struct buf *b, struct engine *e, const struct engine_figures *
     uint64_t found, missing;
     engine_count_gets(e, &found, &missing);
     metric_head(b, "etcd_debugging_store_reads_total", "counter",
-                "Total number of reads action by (get/getRecursive), local to this member.");
+                "Reads at this member that succeeded.");
     metric_u64(b, "etcd_debugging_store_reads_total", "action=\"get\"", found);
     metric_head(b, "etcd_debugging_store_reads_failed_total", "counter",
-                "Failed read actions by (get/getRecursive), local to this member.");
+                "Reads at this member that failed.");
     metric_u64(b, "etcd_debugging_store_reads_failed_total", "action=\"get\"", missing);
     writes(b, e, false);
     writes(b, e, true);
     metric_counter(b, "etcd_debugging_store_expires_total", "Total number of expired keys.",
                    engine_count(e, COUNT_EXPIRE));
-    metric_counter(b, "etcd_debugging_store_watch_requests_total",
-                   "Total number of incoming watch requests (new or reestablished).",
+    metric_counter(b, "etcd_debugging_store_watch_requests_total", "Watches that were started.",
                    f->now[FIGURE_WATCH_REQUESTS]);
-    metric_gauge(b, "etcd_debugging_store_watchers", "Count of currently active watchers.",
+    metric_gauge(b, "etcd_debugging_store_watchers", "Watches that wait for events now.",
                  engine_count(e, COUNT_WATCHERS));
     metric_head(b, "copse_history_age_seconds", "gauge",
-                "How old the oldest event is that a watch can continue from.");
+                "The age of the oldest event that is kept for watches (--history-events). A "
+                "watcher that is away for longer must read its keys again.");
     metric_seconds(b, "copse_history_age_seconds", NULL, f->now[FIGURE_HISTORY_MS] * 1000000);
     metric_head(b, "copse_store_nodes", "gauge", "Keys and directories in the tree.");
     metric_u64(b, "copse_store_nodes", "kind=\"dir\"", f->now[FIGURE_DIRS]);
     metric_u64(b, "copse_store_nodes", "kind=\"key\"", f->now[FIGURE_FILES]);
     metric_gauge(b, "copse_store_value_bytes", "Bytes of all values and names in the tree.",
                  f->now[FIGURE_VALUE_BYTES]);
-    metric_gauge(b, "copse_store_memory_bytes", "Memory of all versions of the tree.",
+    metric_gauge(b, "copse_store_memory_bytes",
+                 "The memory of the tree, including old versions that readers still use.",
                  f->now[FIGURE_MEMORY_BYTES]);
     metric_gauge(b, "copse_store_unreclaimed_items",
-                 "Pieces of old versions that wait to be freed.", f->now[FIGURE_DEAD_ITEMS]);
+                 "Pieces of old versions of the tree that wait to be freed.",
+                 f->now[FIGURE_DEAD_ITEMS]);
     metric_head(b, "copse_store_oldest_pin_seconds", "gauge",
                 "For how long the oldest reader has kept an old version of the tree in memory.");
     metric_seconds(b, "copse_store_oldest_pin_seconds", NULL, f->oldest_pin_ms * 1000000);
@@ -168,15 +171,19 @@ static void store(struct buf *b, struct engine *e, const struct engine_figures *
 static void leases(struct buf *b, const struct engine *e, const struct engine_figures *f)
 {
     const char *name = "copse_lease_operations_total";
-    metric_gauge(b, "copse_leases", "Leases that have not ended.", f->now[FIGURE_LEASES]);
-    metric_head(b, name, "counter", "What was done with leases.");
+    metric_gauge(b, "copse_leases",
+                 "Current leases, which delete their keys unless a client renews them.",
+                 f->now[FIGURE_LEASES]);
+    metric_head(b, name, "counter",
+                "Leases that were created, renewed or deleted, or have expired.");
     metric_u64(b, name, "action=\"create\"", engine_count(e, COUNT_LEASE_CREATED));
     metric_u64(b, name, "action=\"renew\"", engine_count(e, COUNT_LEASE_RENEWED));
     metric_u64(b, name, "action=\"delete\"", engine_count(e, COUNT_LEASE_ENDED));
     metric_u64(b, name, "action=\"expire\"", engine_count(e, COUNT_LEASE_EXPIRED));
 
     name = "copse_transactions_total";
-    metric_head(b, name, "counter", "Transactions by the list that was done; refused: none.");
+    metric_head(b, name, "counter",
+                "Transactions that ran their list 'then', ran their list 'else', or were refused.");
     metric_u64(b, name, "outcome=\"then\"", engine_count(e, COUNT_TXN_THEN));
     metric_u64(b, name, "outcome=\"else\"", engine_count(e, COUNT_TXN_ELSE));
     metric_u64(b, name, "outcome=\"refused\"", engine_count(e, COUNT_TXN_REFUSED));
@@ -187,14 +194,16 @@ static void passwords(struct buf *b, struct guard *g)
     struct guard_stats s;
     guard_stats(g, &s);
     metric_head(b, "copse_auth_passwords_total", "counter",
-                "Passwords that had to be proven; those that were known do not count.");
+                "Passwords checked with bcrypt. Remembered passwords do not count.");
     metric_u64(b, "copse_auth_passwords_total", "outcome=\"right\"", s.right);
     metric_u64(b, "copse_auth_passwords_total", "outcome=\"wrong\"", s.wrong);
     metric_counter(b, "copse_auth_throttled_total",
-                   "Requests answered 429 for too many wrong passwords.", s.throttled);
+                   "Requests that got HTTP 429 after too many wrong passwords.", s.throttled);
     metric_counter(b, "copse_auth_refused_total",
-                   "Requests answered 503 since too many passwords waited.", s.refused);
-    metric_gauge(b, "copse_auth_waiting", "Passwords that wait to be proven or hashed.", s.waiting);
+                   "Requests that got HTTP 503 because too many passwords were waiting.",
+                   s.refused);
+    metric_gauge(b, "copse_auth_waiting", "Passwords that wait to be checked or hashed.",
+                 s.waiting);
 }
 
 static void health(struct buf *b, unsigned condition)
@@ -203,7 +212,7 @@ static void health(struct buf *b, unsigned condition)
                  !condition_has(condition, EFFECT_UNHEALTHY));
     metric_gauge(b, "copse_ready", "1 if /readyz succeeds.",
                  !condition_has(condition, EFFECT_UNREADY));
-    metric_head(b, "copse_condition", "gauge", "1 for each cause that ails this member.");
+    metric_head(b, "copse_condition", "gauge", "1 while this member is sick for that cause.");
     for (const struct ailment_row *row = condition_table; row->name != NULL; row++)
         buf_printf(b, "copse_condition{cause=\"%s\"} %d\n", row->name,
                    (condition & row->ailment) != 0);

@@ -201,12 +201,11 @@ static void add_metrics(const struct peer *p, struct buf *out)
     struct peer_link *const *l = p->links;
     char both[BOTH_LABELS_BYTES], label[METRIC_LABEL_BYTES];
 
-    metric_head(out, "etcd_network_active_peers", "gauge",
-                "The current number of active peer connections.");
+    metric_head(out, "etcd_network_active_peers", "gauge", "1 if the other member is connected.");
     for (unsigned i = 0; i < p->n_links; i++)
         metric_u64(out, "etcd_network_active_peers", both_labels(p, both, l[i]->id), l[i]->up);
     metric_head(out, "etcd_network_disconnected_peers_total", "counter",
-                "The total number of disconnected peers.");
+                "Lost connections to the other member.");
     for (unsigned i = 0; i < p->n_links; i++)
         metric_u64(out, "etcd_network_disconnected_peers_total", both_labels(p, both, l[i]->id),
                    l[i]->downs);

@@ -64,14 +64,15 @@ static void send_metrics(struct exchange *x, struct proxy *p)
     struct buf b = {0};
 
     httpd_stats(p->httpd, &s);
-    metric_counter(&b, "copse_proxy_requests_total", "Requests of clients.", p->requests);
-    metric_counter(&b, "copse_proxy_failures_total", "Calls to members that had no answer.",
+    metric_counter(&b, "copse_proxy_requests_total", "Requests of clients to this proxy.",
+                   p->requests);
+    metric_counter(&b, "copse_proxy_failures_total", "Requests to members that got no response.",
                    p->failures);
-    metric_gauge(&b, "copse_proxy_endpoints", "Client URLs of members that are known.",
+    metric_gauge(&b, "copse_proxy_endpoints", "Client URLs of members that this proxy knows.",
                  member_list_endpoints(p->members)->n);
-    metric_gauge(&b, "copse_http_connections", "Open connections of clients.", s.connections);
-    metric_gauge(&b, "copse_http_connections_limit", "How many there may be.",
-                 p->conf.connections_max);
+    metric_gauge(&b, "copse_http_connections", "Client connections that are open.", s.connections);
+    metric_gauge(&b, "copse_http_connections_limit",
+                 "How many client connections this proxy allows.", p->conf.connections_max);
     p->conf.metrics(p->conf.metrics_ctx, &b);
     respond(x, 200, "Content-Type: text/plain; version=0.0.4; charset=utf-8\r\n",
             httpd_bytes_of(&b));

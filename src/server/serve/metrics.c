@@ -27,8 +27,9 @@ static void add_expiries(const struct secure *s, struct buf *out)
 {
     if (!secure_has_files(s))
         return;
-    metric_head(out, EXPIRY_METRIC, "gauge",
-                "When the first certificate in the files of a side expires, since 1970.");
+    metric_head(
+        out, EXPIRY_METRIC, "gauge",
+        "When the first certificate in the files for clients or for peers expires, as Unix time.");
     add_expiry(s->clients, s->proxy_calls, "side=\"client\"", out);
     add_expiry(s->peers, s->calls, "side=\"peer\"", out);
 }
@@ -70,7 +71,7 @@ void metrics_add(void *metrics, struct buf *out)
     if (m->logs->access == NULL && m->logs->audit == NULL)
         return;
     metric_head(out, "copse_log_dropped_total", "counter",
-                "Lines of a log that its disk did not keep up with.");
+                "Lines dropped from the access log or audit log because the disk was too slow.");
     if (m->logs->access != NULL)
         metric_u64(out, "copse_log_dropped_total", "log=\"access\"",
                    linelog_dropped(m->logs->access));

@@ -12,8 +12,10 @@ import time
 
 from lib.cluster import Cluster
 from lib.harness import needs, open_watch, run, wait_for
-from lib.member import Member
+from lib.member import Member, Proxy
+from lib.metric_names import metrics_in_source
 from lib.ports import free_port
+from system.alerts.certificate_files import Files
 
 CONTRIB = os.path.join(os.environ["TOP_SRCDIR"], "contrib")
 SAMPLE = re.compile(r'^([a-z_]+)(?:\{([A-Za-z_]+="[^"\\]*"(?:,[A-Za-z_]+="[^"\\]*")*)\})? ([0-9.]+)$')
@@ -187,6 +189,21 @@ def test_contrib_names_what_is_there():
         if shutil.which("promtool"):
             subprocess.run(["promtool", "check", "metrics"], input=body, text=True, check=True)
             subprocess.run(["promtool", "check", "rules", rules], check=True, stdout=subprocess.DEVNULL)
+
+
+def test_each_metric_of_the_source_has_a_help_line():
+    """The manual explains only a few metrics, and sends the reader to these lines for the others."""
+    with Files() as f, Cluster(2, "--access-log", os.devnull) as g:
+        g.start()
+        f.issue("m", 90, by=f.issue("ca", 900), kind="both")
+        certificate = [flag.replace("--peer-", "--") for flag in f.peer_flags(["m"], ["ca"])[:4]]
+        secure = Member(*certificate)
+        secure.flags += ["--listen-client-urls", "%s,https://127.0.0.1:%d" % (secure.url, free_port())]
+        with secure, Proxy(of=g.all) as proxy:
+            pages = [secure.ask("GET", "/metrics").text, proxy.ask("GET", "/metrics").text, secure.ctl("rollout", "--metrics").stdout]
+        pages.append(wait_for(lambda: next((t for m in g.all if "copse_follower_" in (t := m.ask("GET", "/metrics").text)), None), "no leader"))
+    explained = set(re.findall(r"^# HELP (\w+) \w.* \S+\.$", "".join(pages), re.M))
+    assert not explained ^ metrics_in_source()
 
 
 def test_promtool_accepts_the_metrics_of_peers():

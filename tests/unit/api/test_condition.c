@@ -27,7 +27,7 @@ static const char *shown_state(void)
 {
     if (says("/v2/status", "\"state\":\"failing\""))
         return "`failing`";
-    return says("/v2/status", "\"state\":\"starting\"") ? "`starting`" : "warns";
+    return says("/v2/status", "\"state\":\"starting\"") ? "`starting`" : "`up`";
 }
 
 static bool manual_has_row(const char *name, const char *cells)
