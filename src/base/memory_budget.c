@@ -102,7 +102,8 @@ static uint64_t size_now(const struct memory_budget *budget)
 
 void memory_budget_note_use(struct memory_budget *budget, uint64_t bytes)
 {
-    if ((budget->unmeasured_bytes += bytes) < budget->limit_bytes / UNMEASURED_PARTS)
+    uint64_t unmeasured_bytes = atomic_fetch_add(&budget->unmeasured_bytes, bytes) + bytes;
+    if (unmeasured_bytes < budget->limit_bytes / UNMEASURED_PARTS)
         return;
     atomic_store(&budget->unmeasured_bytes, 0);
     if (set_free_bytes(budget, size_now(budget)) == 0 && trim(budget))
