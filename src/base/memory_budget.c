@@ -133,6 +133,15 @@ size_t memory_for_watchers(const struct memory_budget *budget)
     return num_max(least_bytes, num_min(free_bytes / 2, memory_share(budget, SHARE_BURST)));
 }
 
+size_t memory_for_unsent(const struct memory_budget *budget, unsigned connections)
+{
+    uint64_t all_bytes = memory_share(budget, SHARE_UNSENT) + budget->beyond_limit_bytes;
+    size_t bytes = MEMORY_UNSENT_MAX_BYTES;
+    while (bytes > MEMORY_UNSENT_MIN_BYTES && bytes * connections > all_bytes)
+        bytes /= 2;
+    return bytes;
+}
+
 size_t memory_write_most(const struct memory_budget *budget)
 {
     return budget != NULL ? (size_t)(atomic_load(&budget->least_spare_bytes) / 4 * 3) : SIZE_MAX;

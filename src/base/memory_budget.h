@@ -15,10 +15,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define MIB                  (UINT64_C(1) << 20)
-#define MEMORY_LIMIT_MIN     (64 * MIB)
-#define MEMORY_PROGRAM_BYTES (16 * MIB) /* code, libraries and stacks */
-#define MEMORY_WARN_PERCENT  80         /* of the data limit */
+#define MIB                     (UINT64_C(1) << 20)
+#define MEMORY_LIMIT_MIN        (64 * MIB)
+#define MEMORY_PROGRAM_BYTES    (16 * MIB)  /* code, libraries and stacks */
+#define MEMORY_WARN_PERCENT     80          /* of the data limit */
+#define MEMORY_UNSENT_MIN_BYTES (16 * 1024) /* see memory_for_unsent */
+#define MEMORY_UNSENT_MAX_BYTES (4 * MIB)   /* as Linux has by default */
 /* So long after a write, the report of a peer that is short of memory shows its effect. */
 #define MEMORY_REPORTED_S 1
 
@@ -29,6 +31,7 @@ enum memory_share {
     SHARE_LOG = 10,        /* entries between two snapshots; three times as much may be cached */
     SHARE_PINNED = 8,      /* old versions, beyond the data limit */
     SHARE_BURST = 4,       /* events that watchers have yet to read, at most */
+    SHARE_UNSENT = 4,      /* responses that wait in the kernel for slow clients */
     SHARE_WATCHERS = 16,   /* the same if no memory is free; and the states that they are sent */
     SHARE_LISTINGS = 16,   /* the cache of rendered listings */
     SHARE_PEER = 16,       /* one queue of frames */
@@ -37,9 +40,10 @@ enum memory_share {
 
 struct memory_budget {
     uint64_t limit_bytes;
-    _Atomic uint64_t spare_bytes;    /* the engine writes */
-    atomic_bool wants_pins_back;     /* the engine writes */
-    atomic_size_t promised_bytes;    /* buffers of connections that are not resident yet */
+    uint64_t beyond_limit_bytes;  /* what the system allows in addition; set before threads start */
+    _Atomic uint64_t spare_bytes; /* the engine writes */
+    atomic_bool wants_pins_back;  /* the engine writes */
+    atomic_size_t promised_bytes; /* buffers of connections that are not resident yet */
     _Atomic uint64_t refused_writes; /* with HTTP 507, since the start */
     /* memory_budget_measured writes: */
     _Atomic uint64_t
@@ -85,6 +89,11 @@ static inline size_t memory_share(const struct memory_budget *budget, enum memor
 
 /* The memory for events that watchers have yet to read. It is generous while memory is free. */
 size_t memory_for_watchers(const struct memory_budget *budget);
+/* The most that the kernel may keep unsent for each of so many client connections. A control group
+ * counts those queues, although they are no part of the process. The result is generous where the
+ * system has room, because a watcher that pauses keeps its events there. It is a power of two, so
+ * that it seldom changes. BUDGET must not be NULL. */
+size_t memory_for_unsent(const struct memory_budget *budget, unsigned connections);
 /* The most that one write may need while it is applied. Every member applies it, so the smallest
  * one decides, even while it is down. */
 size_t memory_write_most(const struct memory_budget *budget);

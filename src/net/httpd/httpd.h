@@ -209,9 +209,11 @@ struct httpd_conf {
     unsigned descriptors_kept;    /* from connections: base/descriptors.h */
     /* For silence, and for a head. After it, bodies must move at LIMIT_RATE. 0: no limits. */
     unsigned idle_timeout_s;
-    size_t head_bytes;            /* a longer head gets 414 or 431 */
-    struct memory_budget *memory; /* learns of buffers that are not resident yet; may be NULL */
-    const struct clock *clock;    /* NULL: the system's */
+    size_t head_bytes; /* a longer head gets 414 or 431 */
+    /* It learns of buffers that are not resident yet, and limits the kernel's send queues. May be
+     * NULL. */
+    struct memory_budget *memory;
+    const struct clock *clock; /* NULL: the system's */
 };
 
 /* Strings, tls and service stay the caller's until httpd_free. */

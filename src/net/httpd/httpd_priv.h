@@ -152,6 +152,7 @@ struct conn {
     unsigned status;
     struct httpd_bytes piece; /* what is left of it */
     uint64_t sent_bytes;
+    int unsent_max_bytes; /* the socket's TCP_NOTSENT_LOWAT; 0: it has not been set */
     enum httpd_next next;
     unsigned asked_pass; /* in which the stream last had room, or was woken */
     bool live;

@@ -1,8 +1,11 @@
 /* response: what a service answers, as a response of libmicrohttpd. */
 #include "base/mem.h"
+#include "base/memory_budget.h"
 #include "base/num.h"
 #include "net/httpd/httpd_priv.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <time.h>
 
 /* A stream that had room within so many passes is not held up by its client. */
@@ -139,6 +142,23 @@ static ssize_t wait_for_wake(struct conn *c)
     return 0;
 }
 
+/* Keeps the kernel from taking more of a long response than the memory budget allows. If the socket
+ * refuses the option, the response still works. */
+static void limit_unsent(struct conn *c)
+{
+    const struct httpd *h = c->loop->server;
+
+    if (h->conf.memory == NULL || c->sent_bytes <= MEMORY_UNSENT_MIN_BYTES)
+        return;
+
+    unsigned connections = atomic_load_explicit(&h->connections, memory_order_relaxed);
+    int bytes = (int)memory_for_unsent(h->conf.memory, connections);
+
+    if (bytes != c->unsent_max_bytes)
+        (void)setsockopt(c->pub.fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &bytes, sizeof(bytes));
+    c->unsent_max_bytes = bytes;
+}
+
 /* Out of line, so that a call without a piece stays cheap. */
 __attribute__((noinline)) static ssize_t read_piece(struct conn *c, char *out, size_t max)
 {
@@ -151,6 +171,7 @@ __attribute__((noinline)) static ssize_t read_piece(struct conn *c, char *out, s
         memcpy(out, c->piece.span.ptr, n);
         c->piece.span = span_from(c->piece.span, n);
         c->sent_bytes += n;
+        limit_unsent(c);
     }
     if (c->piece.span.len == 0)
         release_piece(c);

@@ -62,6 +62,7 @@ int resources_start(struct resources *r, const struct options *o, struct err *e)
                        "such as 512M or 4G",
                        o->max_memory, (unsigned)(MEMORY_LIMIT_MIN / MIB));
     memory_budget_init(&r->memory, bytes);
+    r->memory.beyond_limit_bytes = num_excess(system_bytes, bytes);
     tune_heap(bytes, process_bytes < system_bytes);
     return 0;
 }
