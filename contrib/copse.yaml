@@ -212,7 +212,7 @@
 # memory for these events, not counting the newest; 0 leaves it to --max-memory
 #history-bytes: 268435456
 
-# threads that serve clients; 0 means one per processor
+# threads that serve clients, 16 at most; 0 means one per processor
 #workers: 0
 
 # maximum number of client connections

@@ -22,7 +22,7 @@ static const char crowded[] = "HTTP/1.1 503 Service Unavailable\r\n"
                               "\r\n"
                               "too many connections\n";
 
-static unsigned count_workers(unsigned asked)
+unsigned http_server_count_workers(unsigned asked)
 {
     long n = asked > 0 ? (long)asked : sysconf(_SC_NPROCESSORS_ONLN);
 
@@ -73,7 +73,7 @@ bool http_server_fits_watch(const struct http_server *s, unsigned watches)
 
 int http_server_new(struct http_server **out, const struct http_server_conf *conf, struct err *e)
 {
-    unsigned n = count_workers(conf->workers);
+    unsigned n = http_server_count_workers(conf->workers);
     struct http_server *s = mem_zalloc(sizeof(*s));
     pthread_condattr_t attr;
     int rc;

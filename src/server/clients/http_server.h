@@ -4,12 +4,14 @@
 #include "api/api.h"
 #include "base/err.h"
 
+#define WORKERS_MAX 16
+
 struct http_server;
 struct linelog;
 
 struct http_server_conf {
     struct api *api;
-    unsigned workers;       /* 0: one a processor, at least 2 */
+    unsigned workers;       /* see http_server_count_workers */
     const int *listen_fds;  /* nonblocking, listening; stay the caller's */
     const bool *listen_tls; /* which of them speak TLS; NULL: none */
     /* Which of them stay open behind this server; NULL: none. Who waits there when it stops is left
@@ -29,6 +31,10 @@ struct http_server_conf {
      * until http_server_stop. */
     struct linelog *access_log, *audit_log;
 };
+
+/* The workers that start if so many are asked for: WORKERS_MAX at most. 0 asks for one per
+ * processor, and at least 2. */
+unsigned http_server_count_workers(unsigned asked);
 
 /* Made before the engine (the engine's turn_end is http_server_turn_end), started when the engine
  * serves.

@@ -18,7 +18,6 @@
 
 #include <stdatomic.h>
 
-#define WORKERS_MAX    16
 #define MEMORY_LOOK_MS 25 /* between two looks at the requests, while any waits for memory */
 _Static_assert(WORKERS_MAX <= API_HEALTH_SLOT, "each worker needs a reader slot of its own");
 

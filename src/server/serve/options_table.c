@@ -3,6 +3,7 @@
 #include "server/serve/options_priv.h"
 
 #include "base/proto/limits.h"
+#include "server/clients/http_server.h"
 
 #define TEXT(n)  TEXT_(n)
 #define TEXT_(n) #n
@@ -178,7 +179,7 @@ const struct option_def options_table[] = {
     {GROUP_LIMITS, "history-bytes", OPTION_SIZE, AT(history_bytes), TEXT(LIMIT_HISTORY_BYTES),
      "SIZE", "memory for these events, not counting the newest; 0 leaves it to --max-memory", NULL},
     {GROUP_LIMITS, "workers", OPTION_UINT, AT(workers), "0", "N",
-     "threads that serve clients; 0 means one per processor", NULL},
+     "threads that serve clients, " TEXT(WORKERS_MAX) " at most; 0 means one per processor", NULL},
     {GROUP_LIMITS, "max-connections", OPTION_UINT, AT(connections_max), TEXT(LIMIT_CONNECTIONS),
      "N", "maximum number of client connections", NULL},
     {GROUP_LIMITS, "max-watchers", OPTION_UINT, AT(watchers_max), "0", "N",

@@ -7,11 +7,11 @@
 #include "base/num.h"
 #include "cluster/engine/engine.h"
 #include "cluster/engine/status.h"
+#include "server/clients/http_server.h"
 
 #include <malloc.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #define OTHER_THREADS      12         /* beside the workers, at most */
 #define LIBRARY_BYTES      (64 * MIB) /* of address space */
@@ -33,8 +33,8 @@ static uint64_t rlimit_bytes(unsigned workers)
         bytes = num_min(bytes, num_excess(limit.rlim_cur, LIBRARY_BYTES));
     if (getrlimit(RLIMIT_STACK, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)
         stack_bytes = limit.rlim_cur;
-    uint64_t threads = workers > 0 ? workers : (uint64_t)sysconf(_SC_NPROCESSORS_ONLN);
-    return num_max(num_excess(bytes, (threads + OTHER_THREADS) * stack_bytes), bytes / 4);
+    uint64_t threads = http_server_count_workers(workers) + OTHER_THREADS;
+    return num_max(num_excess(bytes, threads * stack_bytes), bytes / 4);
 }
 
 /* If glibc refuses a setting, its default still works. */

@@ -509,6 +509,7 @@ static int run(struct server *s, int argc, char **argv, struct err *e)
         return rv;
     options_warn_of_sources(&s->options);
     warnings_of_few_descriptors(descriptors);
+    warnings_of_many_workers(s->options.workers);
     resources_warn(&s->resources);
     systemd_start(&s->systemd);
     systemd_tell(&s->systemd, "STATUS=reading log and snapshots");

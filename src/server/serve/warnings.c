@@ -7,6 +7,7 @@
 #include "base/proto/open_guest.h"
 #include "base/shell_word.h"
 #include "data/auth/grant.h"
+#include "server/clients/http_server.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
 
@@ -21,6 +22,14 @@ void warnings_of_few_descriptors(unsigned limit)
             LOG_S("effect", "only a few clients can connect at a time; the others get HTTP 503"),
             LOG_S("do", "raise the limit of open files: ulimit -n, or LimitNOFILE= of the "
                         "unit"));
+}
+
+void warnings_of_many_workers(unsigned asked)
+{
+    if (asked > WORKERS_MAX)
+        log_warn("server.too_many_workers", LOG_U("workers", asked), LOG_U("limit", WORKERS_MAX),
+                 LOG_S("effect", "no more workers start than the limit allows"),
+                 LOG_S("do", "lower --workers, or leave it out"));
 }
 
 /* If a single server ran on this machine before, its data directory wins over --initial-cluster.

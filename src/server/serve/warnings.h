@@ -22,6 +22,7 @@ struct warnings {
 };
 
 void warnings_of_few_descriptors(unsigned limit);
+void warnings_of_many_workers(unsigned asked);
 /* For a proxy, which needs none of the functions below. */
 void warnings_of_proxy(const struct options *o);
 
