@@ -7,6 +7,8 @@
 #include "api/operations/operations.h"
 
 #include "base/mem.h"
+#include "base/num.h"
+#include "base/proto/url.h"
 #include "data/codec/dump.h"
 #include "data/store/read.h"
 
@@ -51,8 +53,21 @@ static bool exposes_hashes(const struct version *v)
     return a != NULL && !a->enabled && a->n_users > 0;
 }
 
-static void send(struct backup *b, struct api_result *out)
+/* Returns false if the parameter `events` has a wrong value. Other parameters are ignored, as they
+ * have always been, so a client can add one to make the URL unique. */
+static bool read_events_flag(struct span query, bool *with_events)
 {
+    *with_events = true;
+    for (struct url_pair pair; url_next_pair(&query, &pair);)
+        if (span_eq(pair.name, SPAN("events")))
+            return num_bool(pair.value, with_events);
+    return true;
+}
+
+static void send(struct backup *b, bool with_events, struct api_result *out)
+{
+    if (!with_events)
+        dump_drop_events(b->dump.dump);
     out->reply.status = 200;
     out->reply.type = API_TYPE_NDJSON;
     out->reply.cache = CACHE_MUST_NOT_STORE;
@@ -67,6 +82,11 @@ void backup_handle(const struct api_call *call, struct api_result *out)
 {
     if (!api_admit(call, &(struct grant_ask){.need = GRANT_BACKUP}, out))
         return;
+    bool with_events;
+    if (!read_events_flag(call->query, &with_events)) {
+        api_message(&out->reply, 400, SPAN("\"events\" must be true or false"));
+        return;
+    }
     struct api_taken *t = call->rq->taken;
     struct backup *b = t != NULL ? CP_CONTAINER_OF(t, struct backup, taken_along) : NULL;
     /* The caller is judged by the accounts of now; the dump may show those of a moment ago. */
@@ -79,7 +99,7 @@ void backup_handle(const struct api_call *call, struct api_result *out)
     } else if (b == NULL) {
         ask_engine(call->api->engine, out);
     } else if (b->taken) {
-        send(b, out);
+        send(b, with_events, out);
     } else {
         api_message(&out->reply, 503,
                     SPAN("too many backups and large listings are being read: try again later"));

@@ -48,6 +48,9 @@ enum exit_status backup_run(struct session *s, const struct opts *o)
     struct err e = {.code = 0};
     if (o->args_count > 0)
         return fetch_backup_run(s, o);
+    if (opts_flag(o, "no-events"))
+        return session_refuse("--no-events works only for a backup over the network: copse backup "
+                              "--no-events FILE");
     if (back_up(s, o, &info, &e) != 0) {
         log_error("backup.failed", LOG_S("error", e.text));
         if (!session_is_etcdctl(s) && !opts_get(o, "data-dir")->set)

@@ -54,10 +54,14 @@ static enum exit_status explain_refusal(const struct http_reply *reply, struct f
     return session_fail(f, EXIT_SERVER);
 }
 
-static enum exit_status download(struct session *s, const char *part, int fd, struct fail *f)
+static enum exit_status download(struct session *s, bool with_events, const char *part, int fd,
+                                 struct fail *f)
 {
-    const struct client_request r = {
-        .method = "GET", .path = SPAN("/v2/backup"), .lines = true, .is_fresh = true};
+    const struct client_request r = {.method = "GET",
+                                     .path = SPAN("/v2/backup"),
+                                     .query = with_events ? NULL : "events=false",
+                                     .lines = true,
+                                     .is_fresh = true};
     struct http_reply reply = {0};
     enum exit_status status = EXIT_FINE;
 
@@ -161,7 +165,8 @@ static int keep_old(const char *path, uint64_t new_index, struct err *e)
 }
 
 /* `f` says how the response ended. */
-static enum exit_status verify_and_store(int fd, const char *part, const char *path, struct fail *f)
+static enum exit_status verify_and_store(int fd, bool with_events, const char *part,
+                                         const char *path, struct fail *f)
 {
     struct load_result found;
     struct err e;
@@ -182,12 +187,18 @@ static enum exit_status verify_and_store(int fd, const char *part, const char *p
     } else {
         printf("%s: index %" PRIu64 ", %" PRIu64 " key%s, %" PRIu64 " bytes, verified\n", path,
                found.head.index, found.sums.files, found.sums.files == 1 ? "" : "s", bytes);
+        if (!with_events && found.n_events > 0)
+            fputs(
+                "Warning: the backup includes the event history, because the server is older than "
+                "1.13.0.\n",
+                stderr);
     }
     load_result_fini(&found);
     return status;
 }
 
-static enum exit_status fetch(struct session *s, const char *part, const char *path)
+static enum exit_status fetch(struct session *s, bool with_events, const char *part,
+                              const char *path)
 {
     struct fail f = {0};
     struct err e;
@@ -196,10 +207,10 @@ static enum exit_status fetch(struct session *s, const char *part, const char *p
     if (fd < 0)
         return session_fail_text(e.text, EXIT_ARGUMENTS);
 
-    enum exit_status status = download(s, part, fd, &f);
+    enum exit_status status = download(s, with_events, part, fd, &f);
 
     if (status == EXIT_FINE)
-        status = verify_and_store(fd, part, path, &f);
+        status = verify_and_store(fd, with_events, part, path, &f);
     part_lock_release(fd, part);
     fail_fini(&f);
     return status;
@@ -213,7 +224,7 @@ enum exit_status fetch_backup_run(struct session *s, const struct opts *o)
     if (o->args_count != 1)
         return session_refuse("usage: copse backup FILE");
     for (size_t i = 0; i < o->count; i++)
-        if (o->values[i].set)
+        if (o->values[i].set && &o->values[i] != opts_get(o, "no-events"))
             return session_refuse("Give either a file for a backup over the network, or the "
                                   "options for a data directory");
     if (path[0] == '\0' || strcmp(path, "-") == 0 ||
@@ -228,7 +239,7 @@ enum exit_status fetch_backup_run(struct session *s, const struct opts *o)
 
     buf_printf(&part, "%s.part", path);
     if (status == EXIT_FINE)
-        status = fetch(s, buf_cstr(&part), path);
+        status = fetch(s, !opts_flag(o, "no-events"), buf_cstr(&part), path);
     buf_fini(&part);
     return status;
 }

@@ -65,6 +65,12 @@ void dump_trials(struct dump *d, const struct trial_table *trials)
         trial_table_share(&d->trials, &trials->records[i]);
 }
 
+void dump_drop_events(struct dump *d)
+{
+    event_list_fini(&d->history);
+    d->head.history_oldest = d->head.index + 1;
+}
+
 void dump_free(struct dump *d)
 {
     if (d == NULL)

@@ -99,6 +99,9 @@ struct dump *dump_new(const struct dump_head *head, const struct version *v,
 void dump_leases(struct dump *d, struct lease_list *leases);
 /* Shares the trials of that version, in the same way. */
 void dump_trials(struct dump *d, const struct trial_table *trials);
+/* Leaves the event history out; before the first line. A server that loads this dump answers a
+ * watch from an earlier index with error 401. */
+void dump_drop_events(struct dump *d);
 /* Appends lines until MAX bytes were appended, and to the end of the line or the part of a long
  * value that it is at then; true when more is left. Not to be called again after false. Any one
  * thread. */
