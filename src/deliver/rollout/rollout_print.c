@@ -309,14 +309,15 @@ void rollout_print_metrics(const struct rollout_states *r)
                       timestamp[] = "copse_rollout_timestamp_seconds";
     struct buf out = {0};
 
-    metric_head(&out, current, "gauge", "Whether the machine is current.");
+    metric_head(&out, current, "gauge", "1 if the machine has the newest files and is healthy.");
     for (size_t i = 0; i < r->count; i++)
         add_sample(&out, r, current, r->machines[i].name, NULL,
                    r->machines[i].state == REPORT_CURRENT);
-    metric_head(&out, state, "gauge", "The present state of the machine.");
+    metric_head(&out, state, "gauge",
+                "1 for the machine's present state. Its other states have no sample.");
     for (size_t i = 0; i < r->count; i++)
         add_sample(&out, r, state, r->machines[i].name, report_state_name(r->machines[i].state), 1);
-    metric_head(&out, counts, "gauge", "The number of machines in this state.");
+    metric_head(&out, counts, "gauge", "The number of machines in this state, even if that is 0.");
     for (size_t i = 0; i < CP_COUNT(state_order); i++)
         add_sample(&out, r, counts, NULL, report_state_name(state_order[i]),
                    rollout_states_count(r, state_order[i]));

@@ -64,14 +64,13 @@ static void add_keys(struct buf *b, const struct request_metrics *c)
     char label[32], code[32];
 
     metric_head(b, "etcd_http_received_total", "counter",
-                "Counter of requests received into the system (successfully parsed and authd).");
+                "Requests for keys. The method QGET is a quorum read.");
     for (unsigned m = COUNTED_GET; m < COUNTED_N; m++) {
         snprintf(label, sizeof(label), "method=\"%s\"", methods[m]);
         metric_u64(b, "etcd_http_received_total", label, metric_get(&c->received[m]));
     }
     metric_head(b, "etcd_http_failed_total", "counter",
-                "Counter of handle failures of requests (non-watches), by method (GET/PUT etc.) "
-                "and code (400, 500 etc.).");
+                "Requests for keys that failed, without watches.");
     for (unsigned m = COUNTED_GET; m < COUNTED_N; m++) {
         for (unsigned i = 0; i < CP_COUNT(statuses); i++) {
             uint64_t n = metric_get(&c->failed[m][i]);
@@ -83,8 +82,7 @@ static void add_keys(struct buf *b, const struct request_metrics *c)
         }
     }
     metric_head(b, "etcd_http_successful_duration_seconds", "histogram",
-                "Bucketed histogram of processing time (s) of successfully handled requests "
-                "(non-watches), by method (GET/PUT etc.).");
+                "The time of the requests for keys that succeeded, without watches.");
     for (unsigned m = COUNTED_GET; m < COUNTED_N; m++) {
         snprintf(label, sizeof(label), "method=\"%s\"", methods[m]);
         metric_histogram(b, "etcd_http_successful_duration_seconds", label, &c->success[m]);
@@ -98,8 +96,10 @@ static void add_resets(struct buf *b, struct http_server *server)
                                                        [RESET_SNAPSHOT] = "reason=\"snapshot\"",
                                                        [RESET_UNKNOWN] = "reason=\"unknown\""};
 
-    metric_head(b, "copse_watch_resets_total", "counter",
-                "How often a client of /v2/watch got the state again, since events were lost.");
+    metric_head(
+        b, "copse_watch_resets_total", "counter",
+        "How often /v2/watch had to send the whole state again: the client's index was too 'old' "
+        "or 'unknown', the client was too 'slow', or the member installed a 'snapshot'.");
     for (unsigned i = RESET_NONE + 1; i < RESET_REASONS; i++)
         metric_u64(b, "copse_watch_resets_total", reasons[i],
                    atomic_load_explicit(&server->resets[i], memory_order_relaxed));
@@ -124,12 +124,14 @@ static void add_connections(struct buf *b, struct http_server *server)
 
     http_server_stats(server, &s);
     metric_gauge(b, "copse_http_connections", "Client connections that are open.", s.connections);
-    metric_gauge(b, "copse_http_connections_limit", "How many there may be.",
+    metric_gauge(b, "copse_http_connections_limit",
+                 "How many client connections the flags and the free memory allow.",
                  http_server_connections_limit(server));
     metric_counter(b, "copse_http_connections_refused_total",
                    "Client connections refused because there were too many.", s.refused);
-    metric_gauge(b, "copse_http_watches", "Watches that have a client.", s.watches);
-    metric_gauge(b, "copse_http_watches_limit", "How many there may be.",
+    metric_gauge(b, "copse_http_watches", "Watch requests that are open.", s.watches);
+    metric_gauge(b, "copse_http_watches_limit",
+                 "How many watches the flags and the free memory allow.",
                  http_server_watches_limit(server));
     metric_counter(b, "copse_http_watches_refused_total",
                    "Watches refused because of --max-watchers, or for lack of memory.",
@@ -154,7 +156,8 @@ void http_server_metrics(struct http_server *server, struct buf *b)
     for (unsigned i = 0; i < server->n_workers; i++)
         add_all(c, &server->workers[i]->metrics);
     add_keys(b, c);
-    metric_head(b, "copse_http_replies_total", "counter", "Replies to clients, by status.");
+    metric_head(b, "copse_http_replies_total", "counter",
+                "All responses to clients, by HTTP status.");
     for (unsigned i = 0; i < CP_COUNT(statuses); i++) {
         uint64_t n = metric_get(&c->replies[i]);
 
