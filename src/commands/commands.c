@@ -38,7 +38,7 @@ static const struct {
     {manage_commands, NULL},
     {service_commands, NULL},
     {export_commands, "copy between servers"},
-    {admin_commands, "work on a data directory"},
+    {admin_commands, "work on backups and data directories"},
 };
 
 const struct opt_def commands_options[] = {

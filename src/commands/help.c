@@ -202,7 +202,7 @@ void help_program(struct buf *out)
         out, TITLE
         "\nusage: copse [serve] [flags]          start a member; copse help serve lists the flags\n"
         "       copse [options] COMMAND [...]  talk to a member\n"
-        "       copse COMMAND [...] DIR        work on a data directory, without a server\n"
+        "       copse COMMAND [...] DIR        work on the files of a data directory\n"
         "       copse help COMMAND             show a command's options, with examples\n"
         "       copse help options             show the options for connecting, such as "
         "--endpoints\n"
