@@ -187,7 +187,7 @@ static enum exit_status verify_and_store(int fd, bool with_events, const char *p
     } else {
         printf("%s: index %" PRIu64 ", %" PRIu64 " key%s, %" PRIu64 " bytes, verified\n", path,
                found.head.index, found.sums.files, found.sums.files == 1 ? "" : "s", bytes);
-        if (!with_events && found.n_events > 0)
+        if (!with_events && found.sums.events > 0)
             fputs(
                 "Warning: the backup includes the event history, because the server is older than "
                 "1.13.0.\n",
