@@ -119,8 +119,8 @@ static const struct opt_def status_defs[] = {
     {.name = "wait",
      .kind = OPT_TIME,
      .value_name = "time",
-     .text = "wait up to this long until all members are up and have a leader, or until --without "
-             "is satisfied. Then exit with status 0, even if versions are mixed, for example"},
+     .text = "wait up to this long until all members are up, usable and caught up, or until "
+             "--without is satisfied. Then exit with status 0, even if versions are mixed"},
 };
 
 const struct ctl_command manage_commands[] = {

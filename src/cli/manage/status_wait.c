@@ -1,10 +1,12 @@
 #include "cli/manage/status_wait.h"
 
 #include "base/clock.h"
+#include "base/num.h"
 #include "client/common/backoff.h"
 #include "client/common/preview.h"
 #include "client/common/reply.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -12,6 +14,16 @@
 #define LINE_PAUSE_NS (3 * (uint64_t)NS_PER_S)
 /* A server that stops during a TLS handshake can look like one that refuses our certificate. */
 #define MISDIRECTED_MAX 2
+/* The least time to reach a goal. Members report twice a second, so under load even a sound one
+ * needs a moment to show an index. */
+#define CATCH_UP_NS (2 * (uint64_t)NS_PER_S)
+
+/* What all members must have applied. It is set when nothing else is in the way, and then stays,
+ * because under steady writes a follower never has the latest one. */
+struct goal {
+    uint64_t index; /* 0: there is no goal */
+    uint64_t end_ns;
+};
 
 static bool votes(const json_t *member)
 {
@@ -73,15 +85,17 @@ static void find_in_status(const json_t *status, struct buf *obstacle)
     for (size_t i = 0; i < json_array_size(members) && obstacle->len == 0; i++) {
         const json_t *m = json_array_get(members, i);
 
-        if (is_up(m) && votes(m))
+        if (is_up(m) && votes(m) && !json_is_null(json_object_get(m, "appliedIndex")))
             continue;
         preview_text(obstacle, node_text(m, node_text(m, "name").len > 0 ? "name" : "id"));
-        if (is_up(m)) {
-            buf_lit(obstacle, " does not vote yet");
-        } else {
+        if (!is_up(m)) {
             buf_lit(obstacle, " is not up (");
             preview_text(obstacle, node_text(m, "state"));
             buf_char(obstacle, ')');
+        } else if (!votes(m)) {
+            buf_lit(obstacle, " does not vote yet");
+        } else {
+            buf_lit(obstacle, " has not reported its progress yet");
         }
     }
     for (size_t i = 0; i < json_array_size(problems) && obstacle->len == 0; i++)
@@ -121,11 +135,50 @@ static void find_obstacle(const struct client *c, const struct status_result *r,
     }
 }
 
+/* Returns the highest index that any response names for `member`, or for any member if that is
+ * NULL. Returns 0 if none does, as with older servers. */
+static uint64_t applied_index(const struct status_result *r, const json_t *member)
+{
+    uint64_t index = 0;
+
+    for (size_t i = 0; i <= json_array_size(r->others); i++) {
+        const json_t *status = i == 0 ? r->status : json_array_get(r->others, i - 1);
+        const json_t *members = json_object_get(status, "members");
+
+        for (size_t k = 0; k < json_array_size(members); k++) {
+            const json_t *m = json_array_get(members, k);
+
+            if (member == NULL || span_eq(node_text(m, "id"), node_text(member, "id")))
+                index = num_max(index, node_number(m, "appliedIndex"));
+        }
+    }
+    return index;
+}
+
+/* Appends the first member that is known to be short of the goal, if there is one. */
+static void find_behind(const struct status_result *r, uint64_t goal_index, struct buf *obstacle)
+{
+    const json_t *members = json_object_get(r->status, "members");
+
+    for (size_t i = 0; i < json_array_size(members) && obstacle->len == 0; i++) {
+        const json_t *m = json_array_get(members, i);
+        uint64_t index = applied_index(r, m);
+
+        if (index == 0 || index >= goal_index)
+            continue;
+        preview_text(obstacle, node_text(m, "name"));
+        buf_printf(obstacle,
+                   " has not caught up: it has applied %" PRIu64 " of %" PRIu64 " log entries",
+                   index, goal_index);
+    }
+}
+
 void status_wait(struct session *s, uint64_t wait_ns, const char *without,
                  struct status_result *out, struct buf *obstacle)
 {
     uint64_t end_ns = clock_mono_ns(&clock_system) + wait_ns;
     uint64_t next_line_ns = isatty(STDERR_FILENO) != 0 ? 0 : UINT64_MAX;
+    struct goal goal = {0};
     struct backoff backoff = {0};
     struct buf shown = {0};
 
@@ -136,7 +189,15 @@ void status_wait(struct session *s, uint64_t wait_ns, const char *without,
 
         uint64_t now_ns = clock_mono_ns(&clock_system);
 
-        if (obstacle->len == 0 || misdirected == MISDIRECTED_MAX || now_ns >= end_ns)
+        if (obstacle->len > 0 || without != NULL)
+            goal = (struct goal){0}; /* a member that is away meanwhile misses further writes */
+        else if (goal.index == 0)
+            goal = (struct goal){applied_index(out, NULL), now_ns + CATCH_UP_NS};
+        find_behind(out, goal.index, obstacle);
+
+        uint64_t last_ns = num_max(end_ns, goal.end_ns);
+
+        if (obstacle->len == 0 || misdirected == MISDIRECTED_MAX || now_ns >= last_ns)
             break;
         if (misdirected == 0 && now_ns >= next_line_ns &&
             !span_eq(buf_as_span(obstacle), buf_as_span(&shown))) {
@@ -145,7 +206,7 @@ void status_wait(struct session *s, uint64_t wait_ns, const char *without,
             buf_span(&shown, buf_as_span(obstacle));
             next_line_ns = now_ns + LINE_PAUSE_NS;
         }
-        if (!backoff_pause(&backoff, &s->client, end_ns))
+        if (!backoff_pause(&backoff, &s->client, last_ns))
             break;
         status_result_fini(out);
         buf_clear(obstacle);

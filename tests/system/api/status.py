@@ -8,7 +8,7 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 
 ALL_UP = "3 of 3 members up; 1 can fail without stopping writes"
-FIGURES = ("role", "lag", "version", "memoryBytes", "memoryLimitBytes", "diskFreeBytes")
+FIGURES = ("role", "lag", "appliedIndex", "version", "memoryBytes", "memoryLimitBytes", "diskFreeBytes")
 
 
 def status_with(member, verdict, condition=lambda status: True):

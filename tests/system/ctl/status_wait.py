@@ -9,6 +9,7 @@ import struct
 import subprocess
 import sys
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.client import Client
 from lib.cluster import Cluster
@@ -16,6 +17,7 @@ from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import PATIENT, Member, copse, environment, free_url
 from lib.mock import Listener, Mock
 from lib.plain_program import plain_program
+from lib.positions import with_odd_one
 from system.ctl.typist import Typist
 from system.init.initialized import Prod
 
@@ -118,9 +120,10 @@ def test_which_problems_count():
         assert wait([server])[0] == 0
 
 
-def test_each_member_must_be_up_and_vote():
+def test_each_member_must_be_up_vote_and_report():
     for position in range(3):
-        for odd, reason in ({"state": "failing"}, "is not up (failing)"), ({"role": "standby"}, "does not vote yet"):
+        for odd, reason in (({"state": "failing"}, "is not up (failing)"), ({"role": "standby"}, "does not vote yet"),
+                            ({"appliedIndex": None}, "has not reported its progress yet")):
             with sends(status_of("disk", odd=odd, position=position)) as server:
                 status, text = wait([server], time=0)
                 assert status == 5 and "because m%d %s." % (position + 1, reason) in text
@@ -165,6 +168,43 @@ def test_a_member_that_is_down_gets_no_warning_too():
     with sends(status_of("unreachable", odd={"state": "unreachable", "clientURLs": [closed.url]})) as server:
         status, text = wait([server, closed], time=0)
         assert status == 5 and "because m1 is not up" in text and "Warning" not in text
+
+
+def applied(*indexes, **fields):
+    """A status in which the members have applied these INDEXES."""
+    status = status_of(**fields)
+    for member, index in zip(status["members"], indexes):
+        member["appliedIndex"] = index
+    return status
+
+
+def test_each_member_must_catch_up():
+    def check(indexes):
+        with sends(applied(*indexes)) as server:
+            status, text = wait([server], time=0)
+            assert status == 5 and "because m%d has not caught up: it has applied 7 of 9 log entries." % (indexes.index(7) + 1) in text
+            assert wait([server], "--without", "m1", time=0)[0] == 0 and copse("--endpoints", server.url, "status")[0] == 0
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(check, with_odd_one(7, 9, 9)))
+
+
+def test_the_goal_stays_while_writes_go_on():
+    """The second response is awaited although the time is over."""
+    with sends(applied(9, 8, 7), applied(20, 19, 9)) as server:
+        assert wait([server], time=0)[0] == 0 and server.accepted == 2
+
+
+def test_another_obstacle_renews_the_goal():
+    away = applied(20, 20, None, odd={"state": "unreachable"}, position=2)
+    with sends(applied(9, 9, 7), away, applied(30, 30, 9), applied(40, 40, 30)) as server:
+        assert wait([server])[0] == 0 and server.accepted == 4
+
+
+def test_the_newest_report_of_a_member_counts():
+    with sends(applied(9, 7, 9)) as leader, sends(applied(8, 9, 8, self="2")) as follower, sends(status_of(self="3")) as older:
+        assert wait([leader, follower, older], time=0)[0] == 0 and leader.accepted == 1
+    with sends(status_of()) as older, sends(applied(9, 7, 9, self="2"), applied(9, 9, 9, self="2")) as follower:
+        assert wait([older, follower])[0] == 0 and follower.accepted == 2
 
 
 def test_without_waits_for_a_majority_but_not_for_a_wrong_name():

@@ -80,6 +80,9 @@ TEST(lag_and_versions)
     ck_assert(says("versions differ: ab runs 2.0, "));
     engine.other_status = (struct member_status){.reach = MEMBER_UP, .older = true};
     ck_assert(says("ab runs an older version") && says("\"version\":null"));
+    ck_assert(!says("\"appliedIndex\":null"));
+    engine.other_status.older = false;
+    ck_assert(says("\"appliedIndex\":null"));
 }
 
 static uint64_t not_connected(void *peers CP_UNUSED, uint64_t id CP_UNUSED)
