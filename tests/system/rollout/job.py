@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""job.py [TEST...] - the job for CI of doc/deliver-from-git.md, with real machines and inside copse lock."""
+"""job.py [TEST...] - the job for CI of examples/deliver-from-git, with real machines and inside copse lock."""
 import os
 import pathlib
 import shlex
@@ -12,7 +12,7 @@ from lib.harness import needs, run
 from lib.member import Member
 from system.rollout.machines import RENDER, Site
 
-SCRIPT = pathlib.Path(os.environ["TOP_SRCDIR"], "doc/deliver-from-git.md").read_text().split("<!-- file deploy -->\n```sh\n")[1].split("```")[0]
+SCRIPT = pathlib.Path(os.environ["TOP_SRCDIR"], "examples/deliver-from-git/repo/deploy").read_text()
 # Here it deploys one file to /web.
 SCRIPT = SCRIPT.replace("staging prod", "web").replace(" --git ", " ").replace(" . /$env", " web.yaml /$env")
 

@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 # suites: slow long
-"""doc/deliver-from-git.md, as it is typed. Scripts stand in for ssh and systemd here, so the sections that need the real ones are
-left to tools/try-systemd."""
+"""examples/deliver-from-git, as its README is typed. Scripts stand in for ssh and systemd here, so the sections that need the real ones
+are left to tools/try-systemd."""
 import functools
 import re
+import shlex
 import shutil
 import sys
 
 from lib import quick_passwords
 from lib.harness import Skipped, run
 from lib.lan import Impossible, Lan, script_of
-from system.week.guide_page import HOSTS, read_guide, type_guide, type_text
+from system.week.guide_page import EXAMPLE, HOSTS, read_guide, type_guide, type_text
 
+INSTALLED = "/usr/local/share/doc/copse/examples/deliver-from-git"
 NEED_SYSTEMD = "Install copse", "Get alerts and backups"
 NGINX = "user root; pid /var/lib/nginx/pid; events {}\nhttp { access_log off; include conf.d/*.conf; }\n"
 WRONG_ON_ONE_MACHINE = """
@@ -66,10 +68,6 @@ Greetings from the outlet
 """
 
 
-def unit_of_application():
-    return re.search(r"<!-- file ../app.service -->\n```ini\n(.*?)```", read_guide(), re.S)[1]
-
-
 def without_section(text, heading):
     """Keeps the numbers of the other lines."""
     text, found = re.subn(r"^## %s\n.*?(?=^## )" % heading, lambda m: "\n" * m.group().count("\n"), text, flags=re.M | re.S)
@@ -80,7 +78,7 @@ def without_section(text, heading):
 @functools.cache
 def set_up(lan):
     """Types the guide once. Returns hidden lines with which a new shell goes on from its end."""
-    text = read_guide()
+    text = read_guide().replace(INSTALLED, shlex.quote(str(EXAMPLE)))
     for heading in NEED_SYSTEMD:
         text = without_section(text, heading)
     type_guide(text, lan.top, lan.environment())
@@ -109,7 +107,7 @@ def main():
         lan.use_patient_copse()
         lan.write("etc/nginx/nginx.conf", NGINX)
         (lan.top / "etc/nginx/conf.d").mkdir()
-        lan.write("units/app", "#!/bin/sh -e\n" + script_of(unit_of_application())).chmod(0o755)
+        lan.write("units/app", "#!/bin/sh -e\n" + script_of((EXAMPLE / "app.service").read_text())).chmod(0o755)
         try:
             lan.connect()
             for host, address in HOSTS.items():

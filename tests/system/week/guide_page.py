@@ -1,4 +1,4 @@
-"""Types doc/deliver-from-git.md on the machines that the caller provides."""
+"""Types the README of examples/deliver-from-git on the machines that the caller provides."""
 import collections
 import os
 import pathlib
@@ -8,6 +8,7 @@ import threading
 from lib import page
 from lib.harness import PATIENCE_S
 
+EXAMPLE = pathlib.Path(os.environ["TOP_SRCDIR"], "examples", "deliver-from-git")
 HOSTS = {"m1": "10.0.0.1", "m2": "10.0.0.2", "m3": "10.0.0.3",
          "test1": "10.0.0.10", "web1": "10.0.0.11", "web2": "10.0.0.12", "web3": "10.0.0.13"}
 GIT = {"GIT_CONFIG_GLOBAL": "/dev/null", "GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_EMAIL": "ada@example.com",
@@ -15,7 +16,7 @@ GIT = {"GIT_CONFIG_GLOBAL": "/dev/null", "GIT_AUTHOR_NAME": "Ada", "GIT_AUTHOR_E
 
 
 def read_guide():
-    return pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "deliver-from-git.md").read_text(encoding="utf-8")
+    return (EXAMPLE / "README.md").read_text(encoding="utf-8")
 
 
 def application_answers(host):

@@ -1,0 +1,2 @@
+banner: Open
+data: /var/lib/app

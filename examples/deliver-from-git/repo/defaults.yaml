@@ -1,0 +1,4 @@
+site:
+  port: 8080
+  greeting: Hello
+  owner: nobody

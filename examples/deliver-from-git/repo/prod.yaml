@@ -1,0 +1,2 @@
+site:
+  owner: the shop
