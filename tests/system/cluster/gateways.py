@@ -1,26 +1,21 @@
 #!/usr/bin/env python3
 # suites: slow
 """A sick member behind proxies and load balancers: the client sees the break or gets a result, and no write is made twice."""
-import contextlib
 import os
 import pathlib
 import re
 import sys
 
-from lib.background import Background
 from lib.client import Client
+from lib.cluster import Cluster
+from lib.gateway import haproxy, nginx
 from lib.harness import needs, run, wait_for
 from lib.member import EtcdProxy, Proxy, copse, free_url
 from lib.released_program import released_program
 from system.cluster.lost_log import NEVER_LEADS, cluster, find_log, lose_log
 
-NGINX = """daemon off; master_process off; pid nginx.pid; events {}
-http {
-    access_log off;
-    client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
-    upstream members { %s }
-    server { listen 127.0.0.1:%d; location / { proxy_pass http://members; proxy_set_header Accept-Encoding identity; } }
-}
+NGINX = """upstream members { %s }
+server { listen 127.0.0.1:%d; location / { proxy_pass http://members; proxy_set_header Accept-Encoding identity; } }
 """
 HAPROXY = """listen copse
     mode http
@@ -32,27 +27,32 @@ HAPROXY = """listen copse
     %s
     bind 127.0.0.1:%d
 """
+CHECKING_HAPROXY = """defaults
+    mode http
+    timeout connect 3m
+    timeout client 3m
+    timeout server 3m
+    timeout check 3m
+    default-server check inter 200ms
+listen health
+    bind 127.0.0.1:{front}
+    option httpchk /health
+    http-response set-header Ready %[nbsrv(ready)]
+    server m1 127.0.0.1:{member}
+backend ready
+    option httpchk /readyz
+    server m1 127.0.0.1:{member}
+"""
 
 
-@contextlib.contextmanager
-def gateway(top, command, text_for):
-    """text_for(PORT) returns its configuration."""
-    needs(command[0])
-    front = Client(free_url())
-    pathlib.Path(top, "conf").write_text(text_for(front.port), encoding="utf-8")
-    with Background(command, cwd=top):
-        wait_for(lambda: front.read("/version"), command[0] + " does not respond")
-        yield front
-
-
-def nginx(c, sick):
+def nginx_for(c, sick):
     servers = "".join("server 127.0.0.1:%d %s;" % (m.port, "" if m is sick else "backup") for m in c.all)
-    return gateway(c.top, "nginx -p . -c conf -e stderr".split(), lambda port: NGINX % (servers, port))
+    return nginx(lambda port: NGINX % (servers, port))
 
 
-def haproxy(c, sick):
+def haproxy_for(c, sick):
     servers = "\n".join("server %s 127.0.0.1:%d %s" % (m.name, m.port, "" if m is sick else "backup") for m in c.all)
-    return gateway(c.top, "haproxy -db -f conf".split(), lambda port: HAPROXY % (servers, port))
+    return haproxy(lambda port: HAPROXY % (servers, port))
 
 
 def check_writes(c, sick, front):
@@ -114,11 +114,11 @@ def test_the_proxy_of_etcd():
 
 
 def test_nginx():
-    check_balancer(nginx)
+    check_balancer(nginx_for)
 
 
 def test_haproxy():
-    check_balancer(haproxy)
+    check_balancer(haproxy_for)
 
 
 def test_the_haproxy_of_the_manual_serves_while_no_member_is_ready():
@@ -133,7 +133,7 @@ def test_the_haproxy_of_the_manual_serves_while_no_member_is_ready():
         def await_ready(count):
             wait_for(lambda: counter.ask("GET", "/").headers["Ready"] == str(count), "not %d members are ready" % count)
         counter = Client(free_url())
-        with gateway(c.top, "haproxy -db -f conf".split(), text_for) as front:
+        with haproxy(text_for) as front:
             watches = [front.stream("/v2/keys/k?wait=true")]
             for m in c.all:
                 lose_log(m)
@@ -144,6 +144,23 @@ def test_the_haproxy_of_the_manual_serves_while_no_member_is_ready():
                 os.rename(m.data + ".away", m.data)
             front.insist("/k", "new")
             assert all(b'"new"' in watch.read() for watch in watches)
+
+
+def test_haproxy_without_a_method_in_its_check_sees_the_loss_of_the_majority():
+    """It then sends OPTIONS. A check of /health still passes, as with etcd, so that its clients can go on reading."""
+    with Cluster(2) as c:
+        c.start()
+        m, other = c.all
+        m.insist("/k", "old")
+        with haproxy(lambda port: CHECKING_HAPROXY.format(front=port, member=m.port)) as front:
+            def await_ready(count):
+                wait_for(lambda: front.ask("GET", "/version").headers["Ready"] == str(count), "not %d members are ready" % count)
+            await_ready(1)
+            other.kill()
+            await_ready(0)
+            front.has("/k", "old")
+            c.start(other)
+            await_ready(1)
 
 
 if __name__ == "__main__":
