@@ -88,6 +88,7 @@ def test_the_settings_of_the_manual_work_on_a_server_with_a_password():
     manual = Manual()
     steps = manual.steps("set-password") + 2 * manual.steps("backup-timer")[:-1]  # it must work twice; the last step needs systemd
     with Member() as m:
+        m.put("/a")
         top = pathlib.Path(m.dir)
         write_patient_copse(top / "copse")
         install_backup_script(top)
@@ -97,6 +98,8 @@ def test_the_settings_of_the_manual_work_on_a_server_with_a_password():
         subprocess.run(["sh", "-ec", typed], cwd=top, env={**env, "HOME": m.dir, "COPSE_ENDPOINTS": m.url}, check=True)
         subprocess.run(["sh", "-c", script_of_unit(), "sh", "", "pid"], cwd=top, env=env, check=True)
         assert len(list((top / "backups").glob("*.jsonl"))) == 3
+        latest = (top / "backups/latest.jsonl").read_bytes()
+        assert b'"file":"/a"' in latest and b'{"event":' not in latest
 
 
 if __name__ == "__main__":

@@ -11,14 +11,14 @@ import os
 import resource
 import select
 import socket
-import subprocess
 import sys
 import tempfile
 
-from lib.harness import PATIENCE_S, Skipped, answer_of, ended, head_of, open_watch, read_until, run, wait_for
+from lib.harness import PATIENCE_S, answer_of, ended, head_of, open_watch, read_until, run, wait_for
 from lib.member import Member
 from system.api.compare import same
 from system.api.forms import DRAIN, FORM, FORM_TYPE, error
+from system.api.small_container import container_of
 
 HEAD, HEADER_COST = 16384, 80
 PATH, DEPTH, PARAMS = 16384, 1024, 4096
@@ -193,14 +193,7 @@ def test_bodies():
 def test_replies_in_little_memory():
     """In a container of 64 MB there is room for one large reply. The next waits until a client that does not read is cut."""
     with tempfile.TemporaryDirectory() as d:
-        for name in "memory.max", "memory/memory.limit_in_bytes":
-            os.makedirs(os.path.dirname(os.path.join(d, name)), exist_ok=True)
-            with open(os.path.join(d, name), "w") as f:
-                f.write("67108864\n")
-        prefix = ("unshare", "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', d)
-        if subprocess.run(prefix + ("true",), capture_output=True).returncode != 0:
-            raise Skipped("no mount namespace in which to fake a cgroup")
-        with Member(prefix=prefix) as s, s.connect(receive_bytes=4096) as first:
+        with Member(prefix=container_of(64 << 20, d)) as s, s.connect(receive_bytes=4096) as first:
             s.put("/done")
             s.put("/escaped", "\x01" * 3000000)  # six bytes of JSON each
             first.sendall(b"GET /v2/keys/escaped HTTP/1.1\r\nHost: a\r\n\r\n")
@@ -239,6 +232,19 @@ def test_connections():
         wait_for(lambda: s.is_healthy(), "a place that was freed can be taken")
         for c in open_ones:
             c.close()
+
+
+def test_workers():
+    """Beyond the limit the server warns. Under ulimit, only the stacks of the workers that start are taken from its memory."""
+    def limit_data():
+        if os.environ.get("COPSE_SANITIZE", "no") == "no":  # a sanitizer reserves terabytes
+            resource.setrlimit(resource.RLIMIT_DATA, (1 << 30, 1 << 30))
+    memory_limits = set()
+    for asked in 16, 17, 64:
+        with Member("--workers", str(asked), preexec_fn=limit_data) as s:
+            assert ("server.too_many_workers workers=%d limit=16" % asked in s.log()) == (asked > 16)
+            memory_limits.add(s.ask("GET", "/v2/status").json["members"][0]["memoryLimitBytes"])
+    assert len(memory_limits) == 1
 
 
 def test_few_descriptors():

@@ -4,6 +4,7 @@
 import fcntl
 import os
 import select
+import subprocess
 import sys
 
 from lib.client import Client
@@ -11,6 +12,7 @@ from lib.harness import run
 from lib.member import Member, Proxy, copse, environment
 from lib.mock import Mock
 from lib.ports import refusing_port
+from lib.released_program import released_program
 
 HEAD = b"HTTP/1.0 200 OK\r\nContent-Type: application/x-ndjson\r\n\r\n"
 BINARY = bytes(range(256)) * 4096
@@ -35,6 +37,27 @@ def test_is_verified_and_restores(m):
     assert copse("restore", path, "--data-dir", restored.data)[0] == 0
     with restored:
         assert restored.ask("GET", "/v2/keys/binary?raw", user=m.user).body == BINARY
+
+
+def test_without_events(_):
+    """Also with the last release, as the server that sends the backup and as the one that restores it."""
+    with Member() as m:
+        for n in range(20):
+            m.put("/a", "%d-" % n + "x" * 10_000)
+        index, whole, small = m.index(), os.path.join(m.dir, "whole"), os.path.join(m.dir, "small")
+        assert not m.ctl("backup", whole).stderr and not m.ctl("backup", "--no-events", small).stderr
+        assert b'"3-xx' in read(whole) and b'"3-xx' not in read(small) and len(read(small)) < 12_000
+        assert [m.ask("GET", "/v2/backup?events=" + value).status for value in ("true", "0", "no", "")] == [200, 200, 400, 400]
+        for program in Member.program, released_program("1.12.0"):
+            restored = Member(program=program)
+            subprocess.run([program, "restore", "--keep-index", small, "--data-dir", restored.data], check=True, capture_output=True)
+            with restored:
+                assert restored.ask("GET", "/v2/keys/a").body == m.ask("GET", "/v2/keys/a").body
+                assert restored.ask("GET", "/v2/keys/a?wait=true&waitIndex=%d" % index).json["errorCode"] == 401
+                restored.put("/a", "next")
+                assert restored.ask("GET", "/v2/keys/a?wait=true&waitIndex=%d" % (index + 1)).json["node"]["value"] == "next"
+                warning = restored.ctl("backup", "--no-events", os.path.join(restored.dir, "again")).stderr
+                assert ("includes the event history" in warning) == (program != Member.program)
 
 
 def test_has_a_right_of_its_own(m):
@@ -83,7 +106,9 @@ def test_total_timeout_ends_the_transfer(m):
 
 def test_wrong_words(m):
     for words, text in ((["-"], "regular file"), ([m.dir], "regular file"), (["a", "b"], "copse backup FILE"), (["a", "--data-dir", m.data], "either"),
-                        ([os.path.join(m.dir, "no", "a")], "No such file")):
+                        ([os.path.join(m.dir, "no", "a")], "No such file"),
+                        (["--no-events", "--data-dir", m.data, "--backup-dir", "copy"], "over the network"),
+                        (["--no-events", "a", "--data-dir", m.data], "either")):
         assert text in m.ctl("backup", *words, status=1, cwd=m.dir).stderr
     m.ctl_words = lambda *words: [os.environ["COPSE"], *words]  # with no option before it, the command must still reach the client
     m.ctl("backup", "a", status=2, cwd=m.dir, env=environment(COPSE_ENDPOINTS="http://127.0.0.1:%d" % refusing_port()))

@@ -8,6 +8,7 @@
 #define NOT_FOUND "404 page not found\n"
 #define WRONG     "Method Not Allowed\n"
 #define KEYS      "HEAD,GET,PUT,POST,DELETE"
+#define UNCLEAN "nothing was changed: remove the extra \"/\" or \".\" from the path\n"
 #define AGAIN                                                                                      \
     "nothing was written: remove the extra \"/\" or \".\" from the path, or follow this redirect\n"
 #define PAGE(url) "<a href=\"" url "\">Moved Permanently</a>.\n\n"
@@ -57,6 +58,12 @@ static const struct {
     {V2_M_PUT, "/v2/keys//a/b/..", 301, API_TYPE_NONE, "", "/v2/keys/a", NULL},
     {V2_M_PUT, "/v2/keysx//a", 301, API_TYPE_NONE, "", "/v2/keysx/a", NULL},
     {V2_M_PUT, "/v2/auth/users//a", 301, API_TYPE_NONE, "", "/v2/auth/users/a", NULL},
+    {V2_M_POST, "/v2/history//app", 400, API_TYPE_TEXT, UNCLEAN, "", NULL},
+    {V2_M_PUT, "//v2/history?age=0", 400, API_TYPE_TEXT, UNCLEAN, "", NULL},
+    {V2_M_POST, "/v2/leases/locks//", 400, API_TYPE_TEXT, UNCLEAN, "", NULL},
+    {V2_M_PUT, "/v2/leases/a/../b", 400, API_TYPE_TEXT, UNCLEAN, "", NULL},
+    {V2_M_PUT, "/v2/historyx//a", 301, API_TYPE_NONE, "", "/v2/historyx/a", NULL},
+    {V2_M_GET, "/v2/history//a", 301, API_TYPE_HTML, PAGE("/v2/history/a"), "/v2/history/a", NULL},
     {V2_M_POST, "//v2/txn", 301, API_TYPE_NONE, "", "/v2/txn", NULL},
     {V2_M_DELETE, "/v2/keys//a", 301, API_TYPE_NONE, "", "/v2/keys/a", NULL},
     {V2_M_DELETE, "/v2/keys/a/../b/", 301, API_TYPE_NONE, "", "/v2/keys/b/", NULL},

@@ -82,3 +82,17 @@ TEST(the_data_limit_follows_the_resident_size)
         ck_assert_int_eq(memory_is_exhausted(&budget), measures && steps[i].exhausted);
     }
 }
+
+TEST(connections_divide_the_memory_for_unsent_responses)
+{
+    struct memory_budget budget;
+
+    memory_budget_init(&budget, 64 * MIB); /* a quarter of the spare memory is 12 MiB */
+    ck_assert_uint_eq(memory_for_unsent(&budget, 1), MEMORY_UNSENT_MAX_BYTES);
+    ck_assert_uint_eq(memory_for_unsent(&budget, 12), MIB);
+    ck_assert_uint_eq(memory_for_unsent(&budget, 13), MIB / 2);
+    ck_assert_uint_eq(memory_for_unsent(&budget, 100000), MEMORY_UNSENT_MIN_BYTES);
+    budget.beyond_limit_bytes = 88 * MIB;
+    ck_assert_uint_eq(memory_for_unsent(&budget, 100), MIB);
+    ck_assert_uint_eq(memory_for_unsent(&budget, 101), MIB / 2);
+}
