@@ -16,8 +16,9 @@ class MockMember(Mock):
         self.seen, self.gets = [] if seen is None else seen, []
         super().__init__(tls=tls)
 
-    def get(self, path):
-        self.gets.append(path)
+    def get(self, target):
+        self.gets.append(target)
+        path = target.partition("?")[0]
         if path == "/v2/txn":
             return 405, ""
         if "/v2/keys/new" in path:
