@@ -44,7 +44,7 @@ enum exit_status member_list_run(struct session *s, const struct opts *o)
 
     if (status != EXIT_FINE)
         return status;
-    if (members_list(&s->client, &members, &f) != 0) {
+    if (members_list_fresh(&s->client, &members, &f) != 0) {
         status = session_fail_bare(&f);
     } else {
         int rc = members_ask(&s->client, "GET", "leader", NULL, &leader, &f);
@@ -319,7 +319,7 @@ enum exit_status member_add_run(struct session *s, const struct opts *o)
 
     if (rc == 0) {
         printf("Added member named %s with ID %s to cluster\n", o->args[0], id);
-        rc = members_list(&s->client, &all, &f);
+        rc = members_list_fresh(&s->client, &all, &f);
     }
     if (rc == 0)
         print_addition(all, id, o->args[0]);
@@ -401,7 +401,7 @@ enum exit_status member_remove_run(struct session *s, const struct opts *o)
         return status;
 
     const char *id = NULL;
-    int rc = members_list(&s->client, &members, &f);
+    int rc = members_list_fresh(&s->client, &members, &f);
     size_t found = find_member(members, o->args[0], &id);
 
     if (rc != 0) {
@@ -440,7 +440,7 @@ enum exit_status member_update_run(struct session *s, const struct opts *o)
     int rc = add_urls(&urls, o->args[1], count, &f.text);
 
     if (rc == 0)
-        rc = members_list(&s->client, &members, &f);
+        rc = members_list_fresh(&s->client, &members, &f);
     if (rc == 0 && find_member(members, o->args[0], &id) > 1)
         rc = refuse_shared_name(s, o->args[0], &f);
     if (rc == 0)

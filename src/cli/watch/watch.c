@@ -220,6 +220,7 @@ static int await_index(struct session *s, struct waiter *w, struct outage *o, st
     struct http_reply reply = {0};
     uint64_t began_ns = clock_mono_ns(&clock_system), index;
 
+    r.is_fresh = !session_is_etcdctl(s);
     pair_bool(&r.query, "recursive", w->recursive);
     pair_bool(&r.query, "wait", true);
     http_read_in_pieces(s->client.http, true);

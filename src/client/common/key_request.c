@@ -115,6 +115,8 @@ int key_request_wait(struct session *s, const char *key, bool recursive, uint64_
 {
     struct key_request r = {.method = "GET", .key = key, .wait = true};
 
+    /* A cache would answer a wait for the next change with the change that it has seen before. */
+    r.is_fresh = index == 0 && voice_get() == VOICE_PLAIN;
     follow_members(s);
     pair_bool(&r.query, "recursive", recursive);
     pair_bool(&r.query, "wait", true);

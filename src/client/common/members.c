@@ -1,13 +1,14 @@
 /* members: see members.h. */
 #include "base/err.h"
+#include "base/voice.h"
 #include "client/common/client.h"
 #include "client/common/members.h"
 #include "client/common/reply.h"
 
 #include <string.h>
 
-int members_ask(struct client *c, const char *method, const char *name, const char *peer_urls,
-                json_t **root, struct fail *f)
+static int ask(struct client *c, const char *method, const char *name, const char *peer_urls,
+               bool is_fresh, json_t **root, struct fail *f)
 {
     bool gets = strcmp(method, "GET") == 0, adds = strcmp(method, "POST") == 0;
     struct buf path = {0}, body = {0};
@@ -19,6 +20,7 @@ int members_ask(struct client *c, const char *method, const char *name, const ch
 
     struct client_request r = {.method = method,
                                .path = buf_as_span(&path),
+                               .is_fresh = is_fresh && voice_get() == VOICE_PLAIN,
                                .body = body.ptr,
                                .body_bytes = body.len,
                                .content_type = "application/json"};
@@ -38,14 +40,30 @@ int members_ask(struct client *c, const char *method, const char *name, const ch
     return rc;
 }
 
-int members_list(struct client *c, json_t **members, struct fail *f)
+int members_ask(struct client *c, const char *method, const char *name, const char *peer_urls,
+                json_t **root, struct fail *f)
+{
+    return ask(c, method, name, peer_urls, strcmp(method, "GET") == 0, root, f);
+}
+
+static int list(struct client *c, bool is_fresh, json_t **members, struct fail *f)
 {
     json_t *root = NULL;
-    int rc = members_ask(c, "GET", NULL, NULL, &root, f);
+    int rc = ask(c, "GET", NULL, NULL, is_fresh, &root, f);
 
     *members = json_incref(json_object_get(root, "members"));
     json_decref(root);
     return rc;
+}
+
+int members_list(struct client *c, json_t **members, struct fail *f)
+{
+    return list(c, false, members, f);
+}
+
+int members_list_fresh(struct client *c, json_t **members, struct fail *f)
+{
+    return list(c, true, members, f);
 }
 
 const char *member_text(const json_t *member, const char *name)

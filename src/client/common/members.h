@@ -14,6 +14,8 @@ int members_ask(struct client *c, const char *method, const char *name, const ch
                 json_t **root, struct fail *f) CP_MUST_CHECK;
 /* All of them, as an array; else as members_ask. */
 int members_list(struct client *c, json_t **members, struct fail *f) CP_MUST_CHECK;
+/* The same for a command that shows or changes the members, whose list no cache may supply. */
+int members_list_fresh(struct client *c, json_t **members, struct fail *f) CP_MUST_CHECK;
 
 /* "" when absent. */
 const char *member_text(const json_t *member, const char *name);

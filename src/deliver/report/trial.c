@@ -223,6 +223,10 @@ int trial_ask(struct session *s, const char *report, const char *const *keys, si
     pair_text(&query, "report", span_of(report));
     for (size_t i = 0; i < count; i++)
         pair_text(&query, "key", span_of(keys[i][0] != '\0' ? keys[i] : "/"));
+    /* A cached offer would keep this machine on a change whose trial has ended. Servers refuse the
+     * parameter of `is_fresh` here, but take the last `known`, so a first one makes the URL unique.
+     */
+    pair_number(&query, "known", rand_u64());
     pair_number(&query, "known", offer->id);
 
     const struct client_request r = {
