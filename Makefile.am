@@ -33,13 +33,17 @@ dist_fishcompletion_DATA = contrib/completion/fish/copse.fish
 # In folders as here, so that the links between them work.
 dist_doc_DATA = README.md CONTRIBUTING.md contrib/copse.yaml
 nobase_dist_doc_DATA = $(call in_tree,doc/*.md doc/*.png contrib/grafana/* contrib/prometheus/*) \
-	contrib/systemd/copse.default contrib/systemd/copse.logrotate
+	contrib/systemd/copse.default contrib/systemd/copse.logrotate \
+	examples/deliver-from-git/README.md examples/deliver-from-git/app.service examples/deliver-from-git/metrics.conf \
+	$(call in_tree,examples/*/repo/*.yaml examples/*/repo/*/*.yaml examples/*/repo/*/*/*.yaml examples/*/repo/*/*.j2)
 toolsdir = $(docdir)/tools
 dist_tools_SCRIPTS = tools/dev-certs
 examplesdir = $(docdir)/examples
 dist_examples_DATA = examples/common.sh
 dist_examples_SCRIPTS = examples/config-reload examples/leader examples/lock examples/mirror \
 	examples/nginx-upstreams examples/publish-config examples/scheduler examples/service examples/work-queue
+examplerepodir = $(examplesdir)/deliver-from-git/repo
+dist_examplerepo_SCRIPTS = examples/deliver-from-git/repo/add-machine examples/deliver-from-git/repo/deploy
 # For systemd, which also looks below /usr/local/lib. Nothing of it is started by installing it.
 nodist_systemdunit_DATA = $(service_templates:.in=)
 dist_systemdunit_DATA = $(call in_tree,contrib/systemd/*.socket contrib/systemd/*.target contrib/systemd/*.timer)

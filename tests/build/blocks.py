@@ -23,7 +23,7 @@ from lib.harness import run
 from lib.procedure import PROCEDURE
 
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
-PAGES = [TOP / "README.md", *sorted(TOP.glob("doc/*.md"))]
+PAGES = [TOP / "README.md", *sorted(TOP.glob("doc/*.md")), *sorted(TOP.glob("examples/*/README.md"))]
 SHELLS = "", "sh", "bash", "shell", "sh-session", "console"
 WRITES = re.compile(r"\bcopse (set|mk|mkdir|incr|txn|push|import|backup|user add)\b|-X (PUT|POST)|\b(cp|mkdir|touch) |(?<![>2])>(?![>&]|/dev/null)")
 

@@ -192,7 +192,7 @@ def back_up_and_restore(day):
     day.follow(change, wait_s=(LEASE_S if day.broken else 0) + (0 if pulls_stop or cluster_id() == old_id else NEW_CLUSTER_ID_S))
 
 
-# ---- accounts and machines: security.md, deliver-from-git.md and rollout.md ----
+# ---- accounts and machines: security.md, rollout.md and examples/deliver-from-git ----
 
 @step(r"warn auth\.wrong_password ")
 def change_a_password(day):

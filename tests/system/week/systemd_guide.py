@@ -1,4 +1,4 @@
-"""The part `guide` of tools/try-systemd: all of doc/deliver-from-git.md, and then the accidents that its setup must survive."""
+"""The part `guide` of tools/try-systemd: all of examples/deliver-from-git, and then the accidents that its setup must survive."""
 import os
 import re
 
