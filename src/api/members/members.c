@@ -5,6 +5,7 @@
 #include "api/common/reply.h"
 #include "api/common/roll.h"
 #include "api/routes.h"
+#include "data/store/read.h"
 
 #include <inttypes.h>
 
@@ -106,12 +107,31 @@ void api_members_for_peers(struct engine *e, struct buf *b)
     roll_fini(&t);
 }
 
+/* While a cluster is forming, no member has a client URL yet. Libraries would keep that empty list
+ * for good. Publishing a URL is a write, so the request looks again after the next one. */
+static bool waits_for_first_url(const struct api_call *call, struct api_result *out)
+{
+    struct roll t;
+    bool has_url = false;
+    if (api_is_ready(call))
+        return false;
+    roll_read(&t, call->api->engine);
+    for (unsigned i = 0; i < t.n; i++)
+        has_url = has_url || t.rows[i].info.n_client_urls > 0;
+    roll_fini(&t);
+    if (has_url || !api_waits(call, true, version_index(view_version(call->view)) + 1, out))
+        return false;
+    out->read->is_catch_up = true; /* so it can wait again, if that write is a client's */
+    out->read->outlasts_outage = true;
+    return true;
+}
+
 static void machines_handle(const struct api_call *call, struct api_result *out)
 {
     struct roll t;
     struct span urls[LIMIT_MEMBERS * COMMAND_MEMBER_URLS];
     unsigned n = 0;
-    if (waits_to_list(call, out))
+    if (waits_for_first_url(call, out) || waits_to_list(call, out))
         return;
     roll_read(&t, call->api->engine);
     for (unsigned i = 0; i < t.n; i++)
