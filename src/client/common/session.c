@@ -224,7 +224,8 @@ static enum exit_status sync_endpoints(struct session *s)
     enum exit_status status = EXIT_FINE;
     int rc = sync_in_time(s, &f);
 
-    if (rc != 0 && f.cause == FAIL_NO_ENDPOINTS) {
+    /* A cluster that is still forming lists no URL. The command's own request waits for it. */
+    if (rc != 0 && f.cause == FAIL_NO_ENDPOINTS && s->client.condition != HTTP_SICK) {
         print_endpoints(
             s,
             VOICE("The members advertise no client URL. Give --no-sync to use your endpoints ",
