@@ -6,6 +6,7 @@
 #include "client/httpc/http_cause.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 static const char *const advice[FAIL_CAUSES] = {
     [FAIL_TLS_UNKNOWN_CA] =
@@ -26,6 +27,19 @@ static const char for_sick[] =
     "The member has no leader, or cannot store writes. A majority of the "
     "members must be up; `copse status` shows what is wrong.";
 
+/* Such endpoints are right for a gateway, so they count as a slip only if none has ever worked. */
+static bool has_forgotten_ports(const struct client *c)
+{
+    for (size_t i = 0; i < c->endpoints.count; i++) {
+        const char *last_colon = strrchr(c->endpoints.items[i].root, ':');
+
+        /* Any other colon follows the scheme, or is part of an IPv6 address in brackets. */
+        if (strpbrk(last_colon, "/]") == NULL)
+            return false;
+    }
+    return c->cluster.id == 0;
+}
+
 static const char *advice_for(const struct client *c, const struct client_request *r,
                               const struct http_reply *reply, const struct fail *f)
 {
@@ -40,6 +54,9 @@ static const char *advice_for(const struct client *c, const struct client_reques
     if (fail_has(f, FAIL_PROXY))
         return "Check the proxy. To reach the server without it, add the server's host to "
                "no_proxy.";
+    if (f->cause == FAIL_UNREACHABLE && has_forgotten_ports(c))
+        return "An endpoint without a port means port 80, or 443 with https. Servers use 2379 by "
+               "default, so write HOST:2379 in --endpoints or COPSE_ENDPOINTS.";
     if (c->lacks_api)
         return "Give the client port in --endpoints or COPSE_ENDPOINTS. By default it is 2379, and "
                "the peer port is 2380. If the server is etcd, start it with --enable-v2.";

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: address
-"""87 commands that a new user types, most of them mistakes. Each runs under the name copse, and under etcdctl or etcd.
+"""Commands that a new user types, most of them mistakes. Each runs under the name copse, and under etcdctl or etcd.
 Both must exit as release 1.7.0 did, and copse must use none of Go's phrases.
 
   first_looks.py --compare PROGRAM
@@ -150,6 +150,19 @@ def test_no_server():
         Row("--endpoints db.invalid:2379 get /a", 2, "cannot look up db.invalid", "dial tcp: lookup db.invalid on "),
         Row("--endpoints htp://127.0.0.1:2379 get /a", 4, 'must begin with http or https, not "htp"', "unsupported protocol scheme"),
     ])
+
+
+def test_a_forgotten_port():
+    advice = "connection refused...\nAn endpoint without a port means port 80...HOST:2379"
+    with default_member():
+        check_all([
+            Row("--endpoints 127.0.0.1 get /a", 2, "127.0.0.1:80: " + advice, "dial tcp 127.0.0.1:80"),
+            Row("--endpoints https://127.0.0.1,http://127.0.0.2/ status", 2, advice),
+            Row("--endpoints [::1] get /a", 2, "HOST:2379"),
+            Row("--endpoints 127.0.0.1 pull /app out", 2, advice),
+            Row("--endpoints 127.0.0.1:80 get /a", 2, "Is the server running?"),
+            Row("--endpoints 127.0.0.2,127.0.0.2:2379,127.0.0.3 get /a", 2, "Is the server running?"),
+        ])
 
 
 def test_options_arguments_and_keys():
