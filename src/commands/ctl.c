@@ -141,12 +141,20 @@ static const char *meant(const struct ctl_command *group, const char *word)
     return spelling_is_near(span_of(word), least) ? nearest : NULL;
 }
 
-/* For a guessed command whose job takes more than another name. */
-static void print_hints(const char *word)
+/* Adds lines for a guessed command whose job takes more than another name. */
+static void add_hints(struct buf *out, const char *word)
 {
+    static const char elect[] =
+        "`copse lock --value NAME KEY -- COMMAND` runs a command on one elected host at a time.";
     static const char *const hints[][2] = {
         {"ttl", "`copse ls -l KEY` shows the seconds that a key has left, before its value."},
         {"refresh", "`copse update --refresh --ttl TIME KEY` renews the TTL, and keeps the value."},
+        {"expire", "`copse update --refresh --ttl TIME KEY` sets a TTL, and keeps the value."},
+        {"elect", elect},
+        {"leader", "`copse status` shows which server leads the cluster."},
+        {"leader", elect},
+        {"unlock", "A lock is released when its command ends, or expires if its holder has died."},
+        {"unlock", "`copse rm KEY` frees it now. A holder that still runs then stops its command."},
         {"exists", "`copse get --default missing KEY` prints \"missing\" if there is no such key."},
         {"env", "`copse pull --format env DIR -` prints the keys of a directory as variables."},
         {"env", "`copse run DIR -- COMMAND` runs a command with those variables."},
@@ -156,18 +164,24 @@ static void print_hints(const char *word)
 
     for (size_t i = 0; i < CP_COUNT(hints); i++) {
         if (strcmp(hints[i][0], word) == 0)
-            fprintf(stderr, "%s\n", hints[i][1]);
+            buf_printf(out, "%s\n", hints[i][1]);
     }
 }
 
 static int no_topic(const struct session *s, const struct ctl_command *group, const char *topic)
 {
-    const char *other = meant(group, topic);
+    struct buf hints = {0};
+
+    if (voice_get() == VOICE_PLAIN && group == NULL)
+        add_hints(&hints, topic);
+
+    /* A word that has a hint is no misspelling of a similar one. */
+    const char *other = hints.len == 0 ? meant(group, topic) : NULL;
 
     fprintf(stderr, VOICE("Error:  unknown command '%s'", "No help topic for '%s'"), topic);
     fprintf(stderr, other != NULL ? "; did you mean %s?\n" : "\n", other);
-    if (voice_get() == VOICE_PLAIN && group == NULL)
-        print_hints(topic);
+    fputs(buf_cstr(&hints), stderr);
+    buf_fini(&hints);
     if (voice_get() == VOICE_PLAIN)
         fprintf(stderr, "`%s help%s%s` lists the commands.\n", s->program, group != NULL ? " " : "",
                 group != NULL ? group->name : "");

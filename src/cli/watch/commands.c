@@ -41,6 +41,8 @@ const struct ctl_command watch_commands[] = {
     {"watch", "wait for the next change of a key, and print it", "<key>", DEFS(watch_defs),
      .takes = 1, .surplus = SURPLUS_IGNORED, .prints_event = true, .run = watch_run,
      .program_hint = "To run a command after each change, use `copse exec-watch KEY -- COMMAND`.",
+     .guessed_options = "exec",
+     .guessed_options_hint = "`copse exec-watch KEY -- COMMAND` runs a command after each change",
      .examples = {"watch /motd", "watch --forever --recursive /app"}},
     {"exec-watch", "run a command after each change of a key", "<key> -- <command> [args...]",
      "The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and\n"

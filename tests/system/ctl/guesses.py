@@ -21,9 +21,13 @@ def hints(m, message, **placeholders):
 
 def test_commands_that_do_not_exist(shell, m):
     def pasted(guess, key="/app/port"):
-        assert copse("etcdctl", guess) == (3, "No help topic for '%s'\n" % guess) and not hints(m, copse("user", guess)[1])
+        status, said = copse("etcdctl", guess)
+        assert status == 3 and re.fullmatch(r"No help topic for '%s'(; did you mean \w+\?)?\n" % guess, said)
+        assert not hints(m, copse("user", guess)[1])
         said = m.ctl(guess, key, status=3).stderr
-        return [shell.types(line).stdout for line in hints(m, said, KEY=key, DIR="/app", TIME="9000", PATH="a.env", COMMAND="printenv port")]
+        assert "did you mean" not in said
+        command = "echo elected" if key == "/leader" else "printenv port"
+        return [shell.types(line).stdout for line in hints(m, said, KEY=key, DIR="/app", TIME="9000", PATH="a.env", COMMAND=command)]
     m.ctl("history", "--keep", "1d", "/app")
     m.ctl("set", "/app/port", "80")
     pathlib.Path(shell.home, "a.env").write_text("port=81")
@@ -32,6 +36,18 @@ def test_commands_that_do_not_exist(shell, m):
     assert pasted("exists") == ["80\n"] and pasted("exists", "/none") == ["missing\n"]
     assert pasted("env") == ["port=80\n", "80\n"]
     assert pasted("refresh") and re.fullmatch(r'/app/port\t\d{4}\t"80"\n', *pasted("ttl"))
+    m.ctl("set", "/app/port", "80")
+    assert pasted("expire") and re.fullmatch(r'/app/port\t\d{4}\t"80"\n', *pasted("ttl"))
+    status, elected = pasted("leader", "/leader")
+    assert "leader" in status and [elected] == pasted("elect", "/leader") == ["elected\n"]
+    assert pasted("unlock") and not m.node("/app/port")
+
+
+def test_etcdctl_keeps_its_suggestions(*_):
+    for guess in "diff", "exists", "env", "refresh", "ttl":
+        assert copse("etcdctl", guess) == (3, "No help topic for '%s'\n" % guess)
+    for guess, similar in ("expire", "export"), ("leader", "render"), ("unlock", "lock"):
+        assert copse("etcdctl", guess) == (3, "No help topic for '%s'; did you mean %s?\n" % (guess, similar))
 
 
 def test_options_of_other_programs(_, m):
@@ -63,6 +79,8 @@ def test_watch_with_a_command(shell, m):
     done = m.ctl(*words, "--", "sh", "-c", "true")
     assert done.stdout == "new\n" and not hints(m, m.ctl(*words, "/other").stderr)
     line, = hints(m, done.stderr, KEY="/watched", COMMAND="echo has run")
+    for guess in "watch --exec true /watched", "watch /watched --exec true", "watch --exec=true /watched":
+        assert hints(m, m.ctl(*guess.split(), status=1).stderr, KEY="/watched", COMMAND="echo has run")[0] == line
     with Background(["sh", "-c", "exec " + line], env=shell.env) as watcher:
         wait_for(lambda: m.put("/watched") and "has run" in watcher.text(), "the command does not run")
 
