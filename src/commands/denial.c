@@ -3,6 +3,7 @@
 #include "base/proto/url.h"
 #include "base/shell_word.h"
 #include "base/voice.h"
+#include "client/common/password.h"
 #include "client/common/preview.h"
 
 #include <stdio.h>
@@ -80,6 +81,20 @@ static void add_lack(struct buf *out, const struct session *s, struct span lacks
     buf_fini(&pattern);
 }
 
+/* White space that was pasted with a password cannot be seen in its file. */
+static void add_password_slip(struct buf *out, const struct client *c)
+{
+    const char *slip = password_describe_slip(c->password);
+
+    if (slip == NULL)
+        return;
+    if (c->password_file != NULL)
+        buf_printf(out, " The line in %s", c->password_file);
+    else
+        buf_lit(out, " What you gave");
+    buf_printf(out, " %s, which counts as part of the password.", slip);
+}
+
 void denial_explain(const struct session *s)
 {
     struct span lacks = buf_as_span(&s->client.lacks);
@@ -92,10 +107,12 @@ void denial_explain(const struct session *s)
     } else if (s->client.user == NULL) {
         buf_printf(&text, "Guests may not do this. Log in with: %s -u NAME ...\n", s->program);
     } else if (strcmp(s->client.user, "root") == 0) { /* root lacks no permission */
-        buf_lit(&text, "The password is wrong. If you have lost it, see \"The root password is "
-                       "lost\" in repair.md.\n");
+        buf_lit(&text, "The password is wrong.");
+        add_password_slip(&text, &s->client);
+        buf_lit(&text, " If you have lost it, see \"The root password is lost\" in repair.md.\n");
     } else { /* older servers do not say which */
         buf_lit(&text, "The password is wrong, or the user lacks this permission.");
+        add_password_slip(&text, &s->client);
         point_to_roles(&text, s);
     }
     fputs(buf_cstr(&text), stderr);

@@ -317,8 +317,14 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
 void client_name_refused_user(const struct client *c, const struct http_reply *reply,
                               struct fail *f)
 {
-    if (c->user != NULL && (reply->status == 401 || reply->status == 429) && reply->lacks.len == 0)
-        buf_printf(&f->lack, ": check the password of the user %s", c->user);
+    if (c->user == NULL || (reply->status != 401 && reply->status != 429) || reply->lacks.len > 0)
+        return;
+
+    const char *slip = password_describe_slip(c->password);
+
+    buf_printf(&f->lack, ": check the password of the user %s", c->user);
+    if (slip != NULL)
+        buf_printf(&f->lack, " (it %s)", slip);
 }
 
 static int take_response(struct client *c, const struct http_reply *reply, struct fail *f)

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/saved_text.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -130,6 +131,27 @@ char *password_ask_person(struct buf *why)
     return password;
 }
 
+static bool is_blank(struct span line)
+{
+    return span_trim(line, " \t\r").len == 0;
+}
+
+/* Returns an empty span unless TEXT has one password. That may itself consist of spaces. */
+static struct span find_only_line(struct span text)
+{
+    struct span found = SPAN("");
+
+    while (text.len > 0) {
+        struct span line = span_trim(span_cut(&text, '\n'), "\r");
+
+        if (!is_blank(line) && !is_blank(found))
+            return SPAN("");
+        if (!is_blank(line) || found.len == 0)
+            found = line;
+    }
+    return found;
+}
+
 char *password_read(const char *path, struct buf *why)
 {
     struct buf text = {0};
@@ -138,20 +160,28 @@ char *password_read(const char *path, struct buf *why)
 
     if (rc == 0 && !saved_text_clean(&text))
         rc = -EILSEQ;
-    while (text.len > 0 && (text.ptr[text.len - 1] == '\n' || text.ptr[text.len - 1] == '\r'))
-        text.len--;
 
-    const char *line = buf_cstr(&text);
+    struct span line = find_only_line(buf_as_span(&text));
 
-    line += strspn(line, "\r\n");
     if (rc != 0)
         buf_printf(why, "read password file %s: %s", path, strerror(-rc));
-    else if (line[0] == '\0' || line + strcspn(line, "\n") != text.ptr + text.len)
+    else if (line.len == 0 || memchr(line.ptr, '\0', line.len) != NULL)
         buf_printf(why, "password file %s: it must have one line, the password", path);
     else
-        password = mem_strdup(line);
+        password = mem_printf("%.*s", (int)line.len, line.ptr);
     buf_fini(&text);
     return password;
+}
+
+const char *password_describe_slip(const char *password)
+{
+    size_t bytes = strlen(password);
+
+    if (bytes > 0 && isblank((unsigned char)password[bytes - 1]))
+        return password[bytes - 1] == ' ' ? "ends with a space" : "ends with a tab";
+    if (isblank((unsigned char)password[0]))
+        return password[0] == ' ' ? "begins with a space" : "begins with a tab";
+    return NULL;
 }
 
 char *password_generate(void)

@@ -6,8 +6,11 @@
 #define PASSWORD_INPUT_BYTES 4096 /* of a file, or of a line on standard input */
 #define PASSWORD_PROMPT      "Password: "
 
-/* Returns the only line of the file, or NULL with the reason in WHY. */
+/* Returns the only line of the file, or NULL with the reason in WHY. Further lines may hold only
+ * white space. Spaces within the line are kept, because they can belong to the password. */
 char *password_read(const char *path, struct buf *why);
+/* For the message about a refused password: returns words such as "ends with a space", or NULL. */
+const char *password_describe_slip(const char *password);
 /* 128 random bits, in characters that need no quoting in a shell or URL. */
 char *password_generate(void);
 

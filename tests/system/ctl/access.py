@@ -84,12 +84,27 @@ def test_a_role_is_changed_through_a_member_that_lags(m):
 
 
 def test_password_files_as_people_save_them(m):
-    for content in b"annpw", b"\xef\xbb\xbfannpw\r\n\r\n", "annpw\r\n".encode("utf-16"), b"annpw".ljust(4096, b"\n"):
+    for content in b"annpw", b"\xef\xbb\xbfannpw\r\n\r\n", "annpw\r\n".encode("utf-16"), b"annpw".ljust(4096, b"\n"), \
+            b"annpw\n \n", b" \r\nannpw\r\n\t \r\n ":
         m.ctl("ls", env=environment(COPSE_USERNAME="ann", COPSE_PASSWORD_FILE=save(m, content)))
-    for content in b"", b"annpw\nmore\n", b"annpw\0", b"annpw".ljust(4097, b"\n"):
+    for content in b"", b"annpw\nmore\n", b"annpw\n \nmore", b"annpw\0", b"annpw".ljust(4097, b"\n"):
         assert "password file" in m.ctl("-u", "ann", "--password-file", save(m, content), "ls", status=1).stderr
     assert "No such file" in m.ctl("-u", "ann", "--password-file", m.dir + "/none", "ls", status=1).stderr
     assert "needs --username" in m.ctl("--password-file", save(m, b"annpw"), "ls", status=1).stderr
+
+
+def test_a_space_around_a_password_is_kept_and_named(m):
+    for user, password in ("spaced", " pw "), ("blank", "  "):
+        as_root(m, "user", "add", user + ":" + password, "--read", "/")
+        m.ctl("-u", user, "--password-file", save(m, password.encode() + b"\n \n"), "ls")
+    for user, content, slip in (("root", b"rootpw \n", "ends with a space"), ("ann", b"annpw\t\r\n", "ends with a tab"),
+                                ("ann", b" annpw", "begins with a space")):
+        file = save(m, content)
+        assert "The line in %s %s," % (file, slip) in m.ctl("-u", user, "--password-file", file, "ls", status=4).stderr
+    assert "What you gave ends with a space" in m.ctl("-u", "ann:annpw ", "ls", status=4).stderr
+    assert "space" not in m.ctl("-u", "ann:ann pw", "ls", status=4).stderr
+    with Background(m.ctl_words("-u", "ann", "--password-file", save(m, b"annpw \n"), "pull", "--watch", "/db", m.dir + "/never")) as pull:
+        pull.says("check the password of the user ann (it ends with a space)")
 
 
 def test_only_generated_passwords_get_the_quick_hash(m):
