@@ -2,7 +2,10 @@
  *
  * Another cluster may answer at a member's address, for example after the host was reinstalled.
  * Such an address is skipped. But a restore can change the id for good. So a new id is taken once
- * the old one has been looked for in vain for FOLLOWED_CLUSTER_GONE_S. Idle time does not count. */
+ * the old one has been looked for in vain for FOLLOWED_CLUSTER_GONE_S. Idle time does not count.
+ *
+ * It is taken only if an address that the user has named leads to it. An address that was merely
+ * advertised may have gone to anybody's container during the outage. */
 #pragma once
 
 #include <stdbool.h>
@@ -11,8 +14,9 @@
 #define FOLLOWED_CLUSTER_GONE_S 30
 
 struct followed_cluster {
-    uint64_t id;      /* 0: not known yet */
-    uint64_t gone_ms; /* when it counts as gone; 0: it gave the last response */
+    uint64_t id;            /* 0: not known yet */
+    uint64_t gone_ms;       /* when it counts as gone; 0: it gave the last response */
+    bool has_refused_other; /* during this outage, because no named address led there */
 };
 
 /* Notes a request that this cluster has not answered. */

@@ -298,7 +298,7 @@ static int ask_endpoint(struct client *c, const struct endpoint *to, const struc
 {
     int rc = follow(c, to, r, out, f);
 
-    if (rc == 0 && !r->keeps_cluster && client_take_new_cluster(c, out, client_deadline_ns(c)) &&
+    if (rc == 0 && !r->keeps_cluster && client_take_new_cluster(c, to, out) &&
         refusal_is_own_503(out))
         rc = follow(c, to, r, out, f);
     if (rc == 0 && (out->status == 401 || out->status == 429) && client_reload_password(c))

@@ -18,6 +18,7 @@ struct client_origin {
     struct dns_lookup *lookup;  /* of its records, while that is under way */
     bool is_insecure, no_sync;  /* --insecure-discovery, --no-sync */
     int64_t timeout_ns;         /* --total-timeout */
+    uint64_t cluster_id;        /* where the last search has led, once our cluster was gone */
 };
 
 struct client {
@@ -132,11 +133,11 @@ void client_name_refused_user(const struct client *c, const struct http_reply *r
  * client_do does this itself. */
 int client_check_cluster(struct client *c, const char *endpoint, struct http_reply *reply,
                          struct fail *f) CP_MUST_CHECK;
-/* For client_do: changes to the cluster of REPLY if ours is gone, and returns whether it has. May
- * ask all endpoints, until `deadline_ns` at most. A client that `spreads` calls client_search
- * first, and may take longer. */
-bool client_take_new_cluster(struct client *c, const struct http_reply *reply,
-                             uint64_t deadline_ns);
+/* For client_do: changes to the cluster of REPLY, which FROM has sent, if ours is gone and the
+ * named endpoints lead there. Returns whether it has. May call client_search and ask all endpoints.
+ * For that, a client that `spreads` may take longer than the request's time. */
+bool client_take_new_cluster(struct client *c, const struct endpoint *from,
+                             const struct http_reply *reply);
 
 /* The next request begins with another endpoint than the last one. */
 void client_turn(struct client *c);

@@ -64,19 +64,52 @@ static bool is_cluster_anywhere(struct client *c, uint64_t deadline_ns)
     return is_found;
 }
 
-bool client_take_new_cluster(struct client *c, const struct http_reply *reply, uint64_t deadline_ns)
+static bool is_named(const struct client *c, const struct endpoint *one)
+{
+    return endpoints_find(&c->origin.endpoints, one) < c->origin.endpoints.count;
+}
+
+/* Whether a new process could reach the cluster ID, which has responded at FROM. */
+static bool origin_leads_to(const struct client *c, const struct endpoint *from, uint64_t id)
+{
+    return is_named(c, from) || c->origin.cluster_id == id;
+}
+
+static void refuse_cluster(struct client *c, const struct endpoint *from)
+{
+    if (!c->cluster.has_refused_other)
+        fprintf(stderr,
+                "Warning: the cluster %" PRIx64 " has not answered for %d s. %s belongs to another "
+                "cluster, which is not used while none of the given endpoints leads to it. If you "
+                "have restored your cluster there, restart this command with that address in "
+                "--endpoints.\n",
+                c->cluster.id, FOLLOWED_CLUSTER_GONE_S, from->text);
+    c->cluster.has_refused_other = true;
+}
+
+bool client_take_new_cluster(struct client *c, const struct endpoint *from,
+                             const struct http_reply *reply)
 {
     uint64_t id = cluster_id_of(reply);
 
     if (id == 0 || c->cluster.id == 0 || id == c->cluster.id ||
         !followed_cluster_is_gone(&c->cluster, clock_mono_ms()))
         return false;
-    if (c->spreads) { /* ours may have come back elsewhere since the last search */
-        client_search(c);
-        deadline_ns = UINT64_MAX; /* which may have used up the request's time */
-    }
+    /* After a refusal, the regular searches suffice. One in each request could use up its time, so
+     * that it would never get to a member that has returned. */
+    if (c->cluster.has_refused_other && !origin_leads_to(c, from, id))
+        return false;
+    if (c->spreads || !is_named(c, from))
+        client_search(c); /* it also finds our cluster, if that has come back elsewhere */
+
+    uint64_t deadline_ns = c->spreads ? UINT64_MAX : client_deadline_ns(c);
+
     if (is_cluster_anywhere(c, num_min(deadline_ns, http_deadline_ns(ASK_ALL_NS)))) {
-        c->cluster.gone_ms = 0;
+        c->cluster = (struct followed_cluster){.id = c->cluster.id};
+        return false;
+    }
+    if (!origin_leads_to(c, from, id)) {
+        refuse_cluster(c, from);
         return false;
     }
     fprintf(stderr,

@@ -247,6 +247,7 @@ void client_search(struct client *c)
     struct client scout = {
         .http = c->http,
         .cluster.id = followed_cluster_is_gone(&c->cluster, clock_mono_ms()) ? 0 : c->cluster.id,
+        .cluster.has_refused_other = true, /* it has no origin, and must not warn of that */
         .has_warned_of_cluster = true,
         .wants_https = endpoints_count_https(&origin->endpoints) == origin->endpoints.count,
         .spreads = true,
@@ -256,12 +257,16 @@ void client_search(struct client *c)
         .user = c->user,
         .password = c->password,
         .command_start = c->command_start,
+        .limit_ns = c->spreads ? 0 : client_deadline_ns(c),
     };
 
     endpoints_add_missing(&scout.endpoints, &origin->endpoints);
     endpoints_shuffle(&scout.endpoints);
     client_start_clock(&scout, look_timeout_ns(c, origin->timeout_ns));
     if (!origin->no_sync && sync_with_any(&scout)) {
+        /* A gateway may have stripped the id. The scout is at a member now, which tells it. */
+        if (scout.cluster.id == 0 && scout.knows_members)
+            (void)sync_with_any(&scout);
         endpoints_add_missing(&c->endpoints, &scout.endpoints);
         c->pinned = endpoints_find(&c->endpoints, &scout.endpoints.items[scout.pinned]);
         c->knows_members = c->knows_members || scout.knows_members;
@@ -269,6 +274,7 @@ void client_search(struct client *c)
     } else if (!c->knows_members) { /* otherwise they stay out, because they may be a proxy */
         endpoints_add_missing(&c->endpoints, &scout.endpoints);
     }
+    origin->cluster_id = scout.cluster.id;
     http_disconnect(c->http);
     c->search_ns = http_deadline_ns(SEARCH_EACH_S * NS_PER_S);
     endpoints_fini(&scout.endpoints);

@@ -195,6 +195,34 @@ def test_another_cluster_takes_the_old_address(names, world):
     assert [name for name, command in world.commands.items() if "Switching" in command.text()] == []
 
 
+def test_another_cluster_takes_the_advertised_address_during_an_outage(_, world):
+    (server, advertised), other = behind_relay(world), world.enter_context(Member())
+    named = world.enter_context(Relay(server.address))
+    other.put("/k", "FOREIGN")
+    index = other.put("/late", "FOREIGN")
+    world.start(server, "--endpoints", named.url)
+    server.stop()
+    advertised.target = other.address
+    for name in COMMANDS.keys() - {"watch", "holder"}:
+        command = world.commands[name]
+        wait_for(lambda command=command: "has not answered for" in command.text(), name + " does not warn", pause_s=1)
+        assert advertised.url + " belongs to another cluster, which is not used" in command.text(), name
+    server.start("--advertise-client-urls", server.url)
+    world.check(server)
+    assert [name for name, command in world.commands.items() if world.shows(name, "FOREIGN") or "Switching" in command.text()] == []
+    assert [name for name, command in world.commands.items() if command.text().count("which is not used") > 1] == []
+    assert other.put("/next") == index + 1
+
+
+def test_a_gateway_that_hides_the_id_leads_to_a_new_cluster(_, world):
+    server, other = world.enter_context(Member()), world.enter_context(Member())
+    gateway = world.enter_context(Relay(server.address, lambda data: data.replace(b"X-Etcd-Cluster-Id", b"X-Hidden")))
+    command = watch(world, server, "--endpoints", gateway.url)
+    server.stop()
+    move(other, server.url)
+    wait_for(lambda: other.put("/k", "AFTER") and "AFTER" in command.text(), "the watch", pause_s=1)
+
+
 def test_a_name_leads_to_a_new_cluster(names, world):
     server, other = world.enter_context(Member()), world.enter_context(Member())
     world.start(server, "--endpoints", "http://new.test:%d" % server.port)
