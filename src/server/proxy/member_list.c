@@ -20,6 +20,7 @@
 struct asking {
     struct call call;
     struct member_list *list;
+    const char *url;
     struct remote_members *roster; /* NULL without a usable answer */
     uint64_t cluster_id;
 };
@@ -29,7 +30,10 @@ struct member_list {
     struct member_list_conf conf;
     int timer_fd;
     struct endpoints *endpoints, *peers; /* peers: their URLs */
-    struct asking *asked;                /* one for each of peers, during a round */
+    struct endpoints *named;             /* the peer URLs of conf.named_urls */
+    /* During a round: one for each of peers, and with was_gone, then one for each of named. */
+    struct asking *asked;
+    bool was_gone; /* when this round began */
     unsigned n_asked, under_way;
     struct followed_cluster cluster;
     bool saved; /* the file has the URLs of peers, and the id */
@@ -126,17 +130,27 @@ static void take_roster(struct member_list *l, const struct asking *a)
     mem_free(clients);
 }
 
-/* Returns an answer of the cluster that most addresses have named, or NULL. `votes` is their
- * number. In a tie the larger cluster wins, because a reinstalled host is alone. */
+static bool named_urls_lead_to(const struct member_list *l, uint64_t cluster_id)
+{
+    for (unsigned i = l->peers->n; i < l->n_asked; i++)
+        if (l->asked[i].roster != NULL && l->asked[i].cluster_id == cluster_id)
+            return true;
+    return l->named->n == 0;
+}
+
+/* Returns an answer of the cluster that most peers have named, or NULL. `votes` is their number. In
+ * a tie the larger cluster wins, because a reinstalled host is alone. A cluster that would replace
+ * ours counts only if a named URL leads to it. But such a URL has no vote, because its host may
+ * have left the cluster long ago. */
 static const struct asking *find_most_named(const struct member_list *l, unsigned *votes)
 {
-    const struct asking *best = NULL, *end = l->asked + l->n_asked;
+    const struct asking *best = NULL, *end = l->asked + l->peers->n;
 
     *votes = 0;
     for (const struct asking *a = l->asked; a < end; a++) {
         unsigned n = 0;
 
-        if (a->roster == NULL)
+        if (a->roster == NULL || (l->was_gone && !named_urls_lead_to(l, a->cluster_id)))
             continue;
         for (const struct asking *b = l->asked; b < end; b++)
             n += b->roster != NULL && b->cluster_id == a->cluster_id;
@@ -146,6 +160,24 @@ static const struct asking *find_most_named(const struct member_list *l, unsigne
         }
     }
     return best;
+}
+
+static const struct asking *find_answering_peer(const struct member_list *l)
+{
+    for (unsigned i = 0; i < l->peers->n; i++)
+        if (l->asked[i].roster != NULL)
+            return &l->asked[i];
+    return NULL;
+}
+
+static void refuse_cluster(struct member_list *l, const struct asking *a)
+{
+    if (!l->cluster.has_refused_other)
+        log_warn("proxy.cluster_refused", LOG_S("url", a->url), LOG_X("cluster", a->cluster_id),
+                 LOG_S("reason", "no URL in --initial-cluster or --join leads to this cluster"),
+                 LOG_S("do", "if you have restored your cluster there, add this URL to that flag, "
+                             "and restart the proxy"));
+    l->cluster.has_refused_other = true;
 }
 
 /* Our cluster has not answered in this round so far, or we have none yet. */
@@ -158,10 +190,17 @@ static void choose_cluster(struct member_list *l)
     if (l->under_way > 0 && !(is_first && votes > l->n_asked / 2))
         return;
     followed_cluster_miss(&l->cluster, clock_mono_ms());
-    if (best != NULL && (is_first || followed_cluster_is_gone(&l->cluster, clock_mono_ms())))
+
+    bool is_gone = l->was_gone && followed_cluster_is_gone(&l->cluster, clock_mono_ms());
+    const struct asking *other = find_answering_peer(l);
+
+    if (best != NULL && (is_first || is_gone)) {
         take_roster(l, best);
-    else
-        round_end(l, best != NULL);
+        return;
+    }
+    if (other != NULL && is_gone)
+        refuse_cluster(l, other);
+    round_end(l, other != NULL);
 }
 
 static void on_done(struct call *c)
@@ -180,10 +219,9 @@ static void on_done(struct call *c)
                                   "--proxy and their new peer URLs",
                                   l->conf.data_dir);
 
-        log_seldom(LOG_WARN, "proxy.no_member_list", LOG_S("url", l->peers->all[a - l->asked].url),
-                   LOG_I("status", call_status(c)),
-                   LOG_S("error", c->result != CURLE_OK ? call_error(c) : e.text),
-                   LOG_S("do", advice));
+        log_seldom(
+            LOG_WARN, "proxy.no_member_list", LOG_S("url", a->url), LOG_I("status", call_status(c)),
+            LOG_S("error", c->result != CURLE_OK ? call_error(c) : e.text), LOG_S("do", advice));
         mem_free(advice);
         drop_roster(a);
     }
@@ -195,13 +233,17 @@ static void on_done(struct call *c)
 
 static void round_begin(struct member_list *l)
 {
-    l->asked = mem_zalloc((l->peers->n + 1) * sizeof(l->asked[0]));
-    l->n_asked = l->under_way = l->peers->n;
+    unsigned n_peers = l->peers->n;
+
+    l->was_gone = l->cluster.id != 0 && followed_cluster_is_gone(&l->cluster, clock_mono_ms());
+    l->n_asked = l->under_way = n_peers + (l->was_gone ? l->named->n : 0);
+    l->asked = mem_zalloc((l->n_asked + 1) * sizeof(l->asked[0]));
     for (unsigned i = 0; i < l->n_asked; i++) {
         struct asking *a = &l->asked[i];
 
         a->list = l;
-        call_init(&a->call, l->conf.trust, l->peers->all[i].url, "/members", ROSTER_BYTES_MAX);
+        a->url = i < n_peers ? l->peers->all[i].url : l->named->all[i - n_peers].url;
+        call_init(&a->call, l->conf.trust, a->url, "/members", ROSTER_BYTES_MAX);
         curl_easy_setopt(a->call.easy, CURLOPT_TIMEOUT_MS, ASK_MS);
         calls_begin(l->conf.calls, &a->call, CALLS_CONNECT_MS, on_done);
     }
@@ -228,6 +270,7 @@ int member_list_new(struct member_list **out, const struct member_list_conf *con
     l->timer.ready = on_timer;
     l->endpoints = endpoints_new(NULL, 0);
     l->peers = endpoints_new(peer_urls, n);
+    l->named = endpoints_new(conf->named_urls, conf->n_named_urls);
     l->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
     *out = l;
     if (l->timer_fd < 0)
@@ -258,6 +301,7 @@ void member_list_free(struct member_list *l)
         round_end(l, false);
     endpoints_unref(l->endpoints);
     endpoints_unref(l->peers);
+    endpoints_unref(l->named);
     if (l->timer_fd >= 0)
         close(l->timer_fd);
     mem_free(l);

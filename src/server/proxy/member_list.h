@@ -13,6 +13,10 @@ struct member_list_conf {
     struct calls *calls;
     const struct peer_trust *trust; /* of peer URLs */
     const char *data_dir;
+    /* The peer URLs that the user has named; member_list_new copies them. They are asked while the
+     * cluster is gone. If there are any, a new cluster counts only if one of them leads there. */
+    const struct span *named_urls;
+    unsigned n_named_urls;
     /* The first round is over. */
     void (*asked)(void *ctx);
     void *ctx;

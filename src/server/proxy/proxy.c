@@ -126,8 +126,12 @@ static unsigned clients_max(const struct proxy_conf *conf)
 static int prepare(struct proxy *p, struct err *e)
 {
     const struct proxy_conf *conf = &p->conf;
-    struct member_list_conf members = {
-        .trust = &p->conf.to_peers, .data_dir = conf->data_dir, .asked = on_asked, .ctx = p};
+    struct member_list_conf members = {.trust = &p->conf.to_peers,
+                                       .data_dir = conf->data_dir,
+                                       .named_urls = conf->named_urls,
+                                       .n_named_urls = conf->n_named_urls,
+                                       .asked = on_asked,
+                                       .ctx = p};
     struct httpd_conf httpd = {.service = &service,
                                .ctx = p,
                                .name = "proxy",

@@ -22,6 +22,8 @@ struct proxy_conf {
     const char *data_dir;
     const struct span *peer_urls; /* of members; needed until proxy_start returns */
     unsigned n_peer_urls;
+    const struct span *named_urls; /* as in member_list.h; needed until proxy_start returns */
+    unsigned n_named_urls;
     bool readonly;
     const char *host_names;                 /* as in server/clients/host.h */
     struct peer_trust to_peers, to_clients; /* for calls to peer URLs, and to client URLs */

@@ -181,6 +181,15 @@ static int could_start(const struct options *o, const struct activated *given, s
     return rv;
 }
 
+void discover_named_peers(const struct options *o, struct buf *out)
+{
+    struct err ignored; /* a proxy that knows its members starts without a usable list */
+    if (o->join_peers.n > 0)
+        buf_span(out, span_of(o->join));
+    else
+        (void)take_peer_urls(o->initial_cluster, "initial-cluster", out, &ignored);
+}
+
 /* --proxy: who is it for? */
 static int find_proxied(const struct options *o, const struct discovery_calls *calls,
                         struct buf *proxied, struct err *e)

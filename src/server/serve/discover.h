@@ -12,6 +12,9 @@
  * sockets that the service manager has opened. */
 int discover_members(struct options *o, struct systemd *systemd, const struct activated *given,
                      struct buf *proxied, struct err *e) CP_MUST_CHECK;
+/* For a proxy: OUT gets the peer URLs in --initial-cluster or --join, comma-separated, even if the
+ * data directory knows the members. It stays empty if these flags name none. */
+void discover_named_peers(const struct options *o, struct buf *out);
 /* The log exists: from now on it says who this is. */
 void discover_end(const struct options *o);
 /* The part that asks nobody. */

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "server/serve/discover.h"
 #include "server/serve/metrics.h"
 
 #include <string.h>
@@ -72,9 +73,14 @@ int proxy_start_from(struct proxy **out, const struct options *o, const struct a
     join_sockets(sockets);
     sockets->metrics.n = 0;
     struct span *urls = mem_alloc((peer_urls->len + 1) * sizeof(*urls));
+    struct buf named = {0};
+    discover_named_peers(o, &named);
+    struct span *named_urls = mem_alloc((named.len + 1) * sizeof(*named_urls));
     struct proxy_conf conf = {.data_dir = o->data_dir,
                               .peer_urls = urls,
                               .n_peer_urls = split(peer_urls, urls),
+                              .named_urls = named_urls,
+                              .n_named_urls = split(&named, named_urls),
                               .readonly = strcmp(o->proxy, "readonly") == 0,
                               .host_names = o->host_whitelist,
                               .to_peers = secure->trust,
@@ -95,5 +101,7 @@ int proxy_start_from(struct proxy **out, const struct options *o, const struct a
                               .metrics_ctx = secure};
     rv = proxy_start(out, &conf, e);
     mem_free(urls);
+    mem_free(named_urls);
+    buf_fini(&named);
     return rv;
 }

@@ -11,8 +11,9 @@ import time
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
-from lib.member import Member, Proxy, copse
+from lib.member import Member, Proxy, copse, free_url
 from lib.mock import Mock
+from lib.relay import Relay
 
 GONE_S = 30
 SKIPPED = "belongs to another cluster, and is skipped"
@@ -92,6 +93,36 @@ def test_a_new_cluster_is_taken_when_the_old_one_is_gone():
             proxy.logs("proxy.new_cluster")
 
 
+def test_a_proxy_changes_only_to_a_cluster_that_a_named_url_leads_to():
+    """A stranger gets the server's addresses. The proxies have been given another URL, which is down meanwhile."""
+    def peer_address():
+        return "127.0.0.1", int(m.peer.rpartition(":")[2])
+
+    def refuses(proxy):
+        assert proxy.get("/k") is None
+        return "proxy.cluster_refused" in proxy.log()
+
+    with Member() as m, Member("--initial-cluster-token", "stranger") as stranger, Relay(peer_address()) as named, \
+            Proxy("--initial-cluster", "default=" + named.url) as stays, Proxy("--initial-cluster", "default=" + named.url) as follows:
+        m.put("/k", "real")
+        stranger.put("/k", "foreign")
+        named.cut()
+        assert m.stop() == stranger.stop() == follows.stop() == 0
+        stranger.url, stranger.peer, m.url, m.peer = m.url, m.peer, free_url(), free_url()
+        stranger.start()
+        follows.launch().serves()
+        wait_for(lambda: refuses(stays) and refuses(follows), "the proxies do not warn", pause_s=1)
+        assert follows.stop() == 0
+        follows.launch(None, "--initial-cluster", "default=%s,new=%s" % (named.url, stranger.peer))  # as the warning advises
+        follows.logs("proxy.new_cluster")
+        m.start()
+        named.target = peer_address()
+        named.heal()
+        stays.has("/k", "real")
+        follows.has("/k", "foreign")
+        assert stays.log().count("proxy.cluster_refused") == 1 and "proxy.new_cluster" not in stays.log()
+
+
 def test_a_cluster_without_a_leader_is_not_gone():
     with three_members() as g, Proxy(of=g.all) as proxy:
         m, down, stranger = g.all
@@ -159,4 +190,4 @@ def test_a_stranger_that_does_not_refuse_is_not_believed():
 
 
 if __name__ == "__main__":
-    sys.exit(run(jobs=3))
+    sys.exit(run(jobs=4))
