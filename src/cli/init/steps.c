@@ -83,7 +83,8 @@ static void copy_files(const struct steps *s, const struct planned_member *m)
         s->out,
         "\nThe next command keeps any copse.yaml and ca.pem of the host as *.old, and prints "
         "the lines that the new files lack.\nAdd the settings or CAs that you still need, "
-        "but no old address, to the files of %s in %s before you go on:\n\n"
+        "but no old address, to the files of %s in %s before you go on.\nWithout a line such as "
+        "trusted-ca-file, the member would admit more clients than before:\n\n"
         "  ssh -n %s 'for f in /etc/copse/copse.yaml /etc/copse/ca.pem; do " KEEP_FILE
         "; done' | grep -vxF -f ",
         m->name, s->dir, m->at.host);
@@ -168,6 +169,15 @@ static void update_peer_url(const struct steps *s, const struct planned_member *
 
 /* ---- what all changes of members share ---- */
 
+/* For a change that brings a host into the cluster. */
+static void prepare_hosts(const struct steps *s, const struct planned_member *m)
+{
+    if (is_service(s, m))
+        buf_lit(s->out,
+                "Install copse on each new host, but do not start it. Members must reach each "
+                "other's peer port, by default 2380.\n");
+}
+
 static void begin(const struct steps *s)
 {
     const struct planned_change *c = s->change;
@@ -179,6 +189,8 @@ static void begin(const struct steps *s)
             "\"Repair without systemd\" in repair.md has the steps in place of copse service.\n"
             "If init has made only the certificates of this cluster, follow secure-later.md "
             "instead, because\nits copse.yaml would lock out your clients.\n");
+    if (c->kind != CHANGE_REMOVE)
+        prepare_hosts(s, &c->after.members[c->after.n - 1]);
     buf_lit(s->out, "\n  . ");
     settings_path(s->out, s->dir, "admin", "env\n");
     if (c->kind == CHANGE_REPLACE || (c->kind == CHANGE_MOVE && c->before.n >= 3))
@@ -204,6 +216,10 @@ static void give_settings(const struct steps *s, const struct planned_member *m)
     }
     copy_files(s, m);
     on_host(s, m, NEVER_FOUND);
+    buf_printf(s->out, "\nCheck that this names %s and", m->name);
+    add_url(s, m, PEER_PORT);
+    buf_lit(s->out,
+            ". Otherwise delete the old name or address from the host's " VARIABLES ":\n\n");
     on_host(s, m, "copse service show");
 }
 
@@ -219,7 +235,8 @@ static void join(const struct steps *s, const struct planned_member *m)
         on_host_with_all(s, m, "copse service join ", "");
     else
         start(s, m);
-    buf_lit(s->out, "  copse " WAIT "\n");
+    buf_lit(s->out, "  copse " WAIT "\n\nIf that fails, see \"A new member does not come up\" in "
+                    "operate.md.\n");
 }
 
 static void update_endpoints(const struct steps *s)
@@ -256,7 +273,7 @@ static void prepare_addition(const struct steps *s)
         on_host(s, first, "systemctl restart copse");
         by_hand(s, first, "restart its server with the new copse.yaml");
     } else {
-        buf_lit(s->out, "\nCheck the present members:\n\n");
+        buf_lit(s->out, "\nCheck the present members. Start or remove any that is down:\n\n");
     }
     buf_lit(s->out, "  copse " WAIT "\n");
 }
@@ -270,51 +287,84 @@ static void prepare_replacement(const struct steps *s)
     buf_printf(s->out, "  copse member remove %s\n", m->name);
 }
 
+static void leave_host(const struct steps *s, const struct planned_member *m)
+{
+    if (is_service(s, m))
+        buf_printf(s->out,
+                   "\nOnce the cluster works, delete any " DATA "/old-* on %s. Before you use that "
+                   "address for another cluster,\ndelete it from COPSE_JOIN in the "
+                   "members' " VARIABLES ", or they may refuse to start.\n",
+                   m->at.host);
+}
+
 static void remove_member(const struct steps *s)
 {
+    const struct planned_member *m = s->change->subject;
+
     buf_printf(s->out,
-               "  copse member remove %s\n\nOnce that has succeeded, set its data aside, if its "
-               "host still exists:\n\n",
-               s->change->subject->name);
-    stop(s, s->change->subject);
-    set_data_aside(s, s->change->subject);
-    by_hand(s, s->change->subject, "delete the directory in which it ran, if that is now empty");
+               "\nStart or remove any other member that is down, and then remove %s.\nAfter a "
+               "timeout, keep %s running and repeat the command, because the others may still "
+               "need its vote:\n\n  copse member remove %s\n\nOnce that has succeeded, set its "
+               "data aside, if its host still exists:\n\n",
+               m->name, m->name, m->name);
+    stop(s, m);
+    set_data_aside(s, m);
+    by_hand(s, m, "delete the directory in which it ran, if that is now empty");
     buf_lit(s->out, "  copse " WAIT "\n");
+    leave_host(s, m);
+}
+
+static void move_data(const struct steps *s, const struct planned_member *old,
+                      const struct planned_member *m)
+{
+    buf_printf(s->out,
+               "\nIf only the address of the host changes, change it now, and skip the next group "
+               "of commands.\nOtherwise move the data from %s to %s. Never start a copy beside "
+               "the original,\nbecause both would vote as the same member",
+               old->at.host, m->at.host);
+    if (!is_service(s, old) || !is_service(s, m)) {
+        buf_printf(s->out, ":\n\n  # %s: move its data directory, and leave no copy\n", m->name);
+        return;
+    }
+    buf_lit(s->out, ". If the write-ahead log has its own disk, first mount one at the same path."
+                    "\nFiles that the new host already had are kept as numbered copies, which find "
+                    "lists:\n\n");
+    stop(s, m);
+    set_data_aside(s, m);
+    on_host(s, old, "touch " VARIABLES); /* so that it replaces any file of the new host */
+    buf_printf(s->out,
+               "  ssh -n %s 'tar -cP /etc/copse " DATA "/member $(readlink " DATA
+               "/member/wal) $(ls -d " VARIABLES " /etc/systemd/system/copse.service.d "
+               "2>/dev/null)' | ssh %s tar -xP --backup=numbered\n",
+               old->at.host, m->at.host);
+    on_host(s, m, "systemctl daemon-reload && find /etc -name \"*.~*~\"");
+    set_data_aside(s, old);
 }
 
 static void move_member(const struct steps *s)
 {
     const struct member_list *list = &s->change->after;
     const struct planned_member *old = s->change->subject, *m = &list->members[list->n - 1];
+    bool changes_host = strcmp(old->at.host, m->at.host) != 0;
 
-    buf_printf(s->out, "\nRecord the new address of %s, and stop it:\n\n", m->name);
+    if (list->n < 3)
+        buf_printf(s->out, "\nThe cluster takes no writes while %s moves.", m->name);
+    buf_printf(s->out,
+               "\nRecord the new address while %s still runs, because the majority may need its "
+               "vote. Then stop it:\n\n",
+               m->name);
     /* The update cuts the member off before it could respond, unless it is the only one. */
     update_peer_url(s, list->n > 1 ? &list->members[0] : old, m);
     stop(s, old);
-    if (strcmp(old->at.host, m->at.host) != 0) {
-        buf_printf(s->out, "\nOnly if %s and %s are different machines, move the data:\n\n",
-                   old->at.host, m->at.host);
-        if (is_service(s, old) && is_service(s, m)) {
-            stop(s, m);
-            set_data_aside(s, m);
-            on_host(s, old, "touch " VARIABLES); /* so that it replaces any file of the new host */
-            buf_printf(s->out,
-                       "  ssh -n %s 'tar -cP /etc/copse " DATA "/member $(readlink " DATA
-                       "/member/wal) $(ls -d " VARIABLES " /etc/systemd/system/copse.service.d "
-                       "2>/dev/null)' | ssh %s tar -xP --backup=numbered\n",
-                       old->at.host, m->at.host);
-            on_host(s, m, "systemctl daemon-reload && find /etc -name \"*.~*~\"");
-            set_data_aside(s, old);
-        } else {
-            buf_printf(s->out, "  # %s: move its data directory, and leave no copy\n", m->name);
-        }
-    }
-    buf_printf(s->out, "\nStart %s at its new address:\n\n", m->name);
+    if (changes_host)
+        move_data(s, old, m);
     copy_files(s, m);
+    buf_printf(s->out, "\nStart %s at its new address%s:\n\n", m->name,
+               is_service(s, m) ? ". If you use copse.socket, name that too" : "");
     start(s, m);
     buf_lit(s->out, "  copse " WAIT "\n");
-    if (is_service(s, m))
-        buf_lit(s->out, "\nIf you use copse.socket, enable that again too.\n");
+    if (changes_host)
+        leave_host(s, old);
 }
 
 /* A member that is left out must not run either. */
@@ -405,6 +455,7 @@ static void create_cluster(const struct steps *s)
 {
     const struct member_list *list = &s->change->after;
 
+    prepare_hosts(s, &list->members[0]);
     if (list->n > 1 && is_service(s, &list->members[0]))
         buf_lit(s->out,
                 "If the service has run on a machine before, stop it there, and move " DATA
@@ -427,7 +478,9 @@ static void create_cluster(const struct steps *s)
     buf_lit(s->out, "\nThen log in, and check that all members come up:\n\n  . ");
     settings_path(s->out, s->dir, "admin", "env");
     buf_lit(s->out, " && copse " WAIT "\n\nOnly then keep each member from founding a new, empty "
-                    "cluster if it ever loses its data:\n\n");
+                    "cluster if it ever loses its data. Repeat a command that fails.\n"
+                    "Never put this setting into a template for first starts, because such members "
+                    "elect no leader:\n\n");
     for (const struct planned_member *m = list->members; m < list->members + list->n; m++)
         forbid_second_founding(s, m);
     buf_lit(s->out, "\nOther machines need only ");
