@@ -1,5 +1,6 @@
-/* The steps that init prints. They are the procedures of doc/operate.md and doc/repair.md with the
- * real names and addresses; tests/system/init/steps.py compares the two. Pure. */
+/* The steps that init prints, with the real names and addresses. For most changes the manual only
+ * names the command, so each warning must be here, at its step. doc/repair.md also has the steps of
+ * a replacement and a rebuild; tests/system/init/steps.py compares those. Pure. */
 #pragma once
 
 #include "cli/init/change.h"

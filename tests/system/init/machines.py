@@ -12,17 +12,17 @@ from guest import Guest
 from lib.harness import Skipped, run, wait_for
 from lib.lan import Impossible, Lan
 from lib.member import PATIENT
-from lib.procedure import procedures_of
 
 HOSTS = {"10.0.0.1": "10.0.0.1", "10.0.0.2": "10.0.0.2", "db3.example.com": "10.0.0.3"}
 
 
 def test_the_example_works_as_typed(lan):
     page = pathlib.Path(os.environ["TOP_SRCDIR"], "doc", "operate.md").read_text(encoding="utf-8")
-    init, copy, status, _ = (" ".join(step.blocks[0].command.split()) for step in procedures_of(page)["set-up"])
+    init = re.search(r"`(copse init prod m1=.*?)`", page)[1]
     printed = lan.must(init.replace("10.0.0.3", "db3.example.com"))  # the page allows a host name too
     starts = re.findall(r"^  (ssh .*)", printed, re.M)
-    assert len(starts) == 3 and starts[0] == copy and status in printed, printed
+    (status,) = re.findall(r"^  (\. .* status .*)", printed, re.M)
+    assert len(starts) == 3, printed
     protections = [". prod/admin/env; " + line for line in re.findall(r"^  (.*STATE=existing.*)", printed, re.M)]
     assert len(protections) == 3 and lan.sh(protections[0]).returncode != 0  # too early, it would keep m1 from founding the cluster
     tls = ssl.create_default_context(cafile=lan.top / "prod" / "ca.pem")

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""The repairs that copse init prints, and those of doc/repair.md and of its version 1.8.0, on hosts whose settings have a past.
+"""The changes and repairs that copse init prints, and those of doc/repair.md and of its version 1.8.0, on hosts whose settings have a past.
 Scripts stand in for ssh and systemd."""
 import os
 import re
@@ -166,13 +166,24 @@ def test_the_replacement_of_the_wrong_member_stops_at_its_first_step(lan):
     assert as_root(lan, "copse --no-sync --endpoints https://10.0.0.3:2379 get --quorum /a").stdout == "1\n"
 
 
+def test_a_member_is_added_moved_and_removed(lan):
+    set_up(lan)
+    assert "4 of 4 members up" in type_steps(lan, "--add m4=10.0.0.4")
+    assert "3 of 3 members up" in type_steps(lan, "--remove m2")
+    assert "3 of 3 members up" in type_steps(lan, "--move m4=10.0.0.2")
+    assert as_root(lan, "copse --no-sync --endpoints https://10.0.0.2:2379 get --quorum /a").stdout == "1\n"
+    for host in "10.0.0.2", "10.0.0.4":
+        assert lan.must("ssh %s 'ls -d /var/lib/copse/old-*'" % host).count("\n") == 1
+    assert lan.machines["10.0.0.4"].pid("copse") is None and lan.sh("ssh 10.0.0.4 test -e /var/lib/copse/member").returncode != 0
+
+
 def main():
     quick_passwords.use()
     with Lan() as lan:
         lan.use_patient_copse()
         try:
             lan.connect()
-            for host in HOSTS:
+            for host in *HOSTS, "10.0.0.4":
                 lan.add(host)
         except Impossible as why:
             raise Skipped(why) from why

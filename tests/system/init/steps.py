@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: quick
-"""The commands that copse init prints for a change of members are those of the manual, which tools/try-systemd types on real hosts."""
+"""What copse init prints: the commands agree with those of the manual, and each warning stands at its step. repairs.py types them, and
+tools/try-systemd does so on real hosts."""
 import itertools
 import os
 import re
@@ -17,7 +18,7 @@ from lib.procedure import Manual
 MANUAL = Manual()
 PAGES = "operate.md", "repair.md", "backup.md", "security.md", "secure-later.md"
 HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2], "the new host": [5], "your computer": [None]}
-TRUE = {"after `copse init`", "with three or more members", "if the host still exists", "if the address of `m1` is new", "for each member"}
+TRUE = {"with three or more members", "if the host still exists", "if the address of `m1` is new"}
 THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
 LOG_IN = [".", "prod/admin/env"]
 
@@ -29,6 +30,12 @@ def written(name, numbers, hosts=None, true=frozenset()):
             for host in {**HOSTS, **(hosts or {})}[block.hosts] if set(block.conditions) <= TRUE | true else []:
                 for line in re.sub(r"(?:([|&])| \\)\n +", r"\1 ", block.command).splitlines():
                     yield ["ssh", "-n", "10.0.0.%d" % host, line] if host else shlex.split(line)
+
+
+def with_tls(commands):
+    """For a procedure for plain settings. After init, admin/env has the endpoints, and the files have the addresses."""
+    return [[word.replace("http:", "https:") for word in words] for words in commands
+            if words[0] != "export" and not words[-1].startswith("sed -i -E '/(ADDRESS|URLS)=/")]
 
 
 def whole(name, first=1):
@@ -76,24 +83,25 @@ def compare(top, members, change, expected):
 
 
 def test_add(top):
-    compare(top, THREE, "--add m4=10.0.0.4", [LOG_IN, *settings_of(4, are_new=True), *whole("add-member")])
+    compare(top, THREE, "--add m4=10.0.0.4", [LOG_IN, *settings_of(4, are_new=True), *with_tls(whole("add-member"))])
 
 
 def test_add_to_a_single_member(top):
     prepare = written("add-member", [1, 2], true={"if it is the only member"})
-    join = [[word.removesuffix(",10.0.0.4") for word in words] for words in written("add-member", MANUAL.repeated("add-member"))]
+    join = [[word.removesuffix(",10.0.0.4") for word in words]
+            for words in with_tls(written("add-member", MANUAL.repeated("add-member")))]
     compare(top, "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3",
             [LOG_IN, *settings_of(2, 3, are_new=True), *prepare, *recast(join, 4, 2), *recast(join, 4, 3)])
 
 
 def test_remove(top):
-    change, *steps = whole("remove-member")
-    compare(top, THREE, " ".join(change[3:]), steps)
+    compare(top, THREE, "--remove m3", [LOG_IN, *with_tls(whole("remove-member"))])
 
 
 def test_move(top):
-    check, change, log_in, *steps = whole("move-member")
-    compare(top, THREE, " ".join(change[3:]), [log_in, check, *steps])
+    *move, start, check = with_tls(whole("move-member"))
+    copy = [[word.replace("m3", "m2").replace("10.0.0.3", "10.0.0.5") for word in words] for words in whole("give-settings", 2)[:2]]
+    compare(top, THREE, "--move m2=10.0.0.5", [LOG_IN, *move, *copy, start, check])
 
 
 def test_replace(top):
@@ -137,10 +145,56 @@ def test_renew(top):
 
 def test_set_up(top):
     for size in 1, 3:
-        start, log_in, protect = written("set-up", [2, 3, 4])
-        starts, protections = ([recast([words], 1, n + 1)[0] for n in range(size)] for words in (start, protect))
-        assert printed_by(tempfile.mkdtemp(dir=top), " ".join(THREE.split()[:size])) == [*starts, log_in, *protections]
-        assert "STATE=existing" in protect[-1]
+        printed = printed_by(tempfile.mkdtemp(dir=top), " ".join(THREE.split()[:size]))
+        (protect,) = with_tls(written("set-up-plain", [3], true={"for each member"}))
+        starts, protections = ([recast([words], 1, n + 1)[0] for n in range(size)] for words in (printed[0], protect))
+        assert printed == [*starts, [*LOG_IN, "&&", *"copse status --wait 2m".split()], *protections]
+        assert "prod/m1/*" in printed[0] and "STATE=existing" in protect[-1]
+
+
+def printed_for_each_change(top):
+    """Returns the output of init for each change of three members, as the manual types it, and for some in other clusters."""
+    pages = MANUAL.pages["operate.md"] + MANUAL.pages["security.md"]
+    named = set(re.findall(r"copse init prod (--[^`>\n]+?|m1=[^`\n]+)\s*[`>\n]", pages))
+    assert {change.split()[0] for change in named} == {"m1=10.0.0.1", "--add", "--remove", "--move", "--replace", "--rebuild", "--renew"}
+    printed = {}
+    for members, change in [*((THREE, change) for change in named - {THREE}), ("m1=10.0.0.1", "--move m1=10.0.0.5"),
+                            ("m1=127.0.0.1", "--move m1=127.0.0.2"), ("m1=127.0.0.1", "--add m2=127.0.0.2")]:
+        directory = tempfile.mkdtemp(dir=top)
+        printed[members] = init(directory, "init", "prod", *members.split())
+        printed[change] = init(directory, "init", "prod", *change.split())
+    return printed
+
+
+def test_each_warning_stands_at_its_step(top):
+    """The manual has no steps for these changes, so the reader sees a warning only here."""
+    printed = printed_for_each_change(top)
+    for change, warning, next_command in (
+            (THREE, "do not start it", "scp"),
+            (THREE, "it would not join the others", "scp"),
+            (THREE, "Never put this setting into a template", "STATE=existing"),
+            (THREE, "Repeat a command that fails", "STATE=existing"),
+            ("--add m4=10.0.0.4", "each other's peer port", "admin/env"),
+            ("--add m4=10.0.0.4", "admit more clients", "grep -vxF"),
+            ("--add m4=10.0.0.4", "Check that this names m4 and 'https://10.0.0.4:2380'", "service show"),
+            ("--add m4=10.0.0.4", "Start or remove any that is down", "status --wait"),
+            ("--remove m3", "any other member that is down", "member remove"),
+            ("--remove m3", "keep m3 running", "member remove"),
+            ("--remove m3", "delete it from COPSE_JOIN", "https://10.0.0.1:2379,"),
+            ("--move m2=10.0.0.5", "while m2 still runs", "member update"),
+            ("--move m2=10.0.0.5", "Never start a copy beside the original", "10.0.0.5 'copse service disable'"),
+            ("--move m2=10.0.0.5", "first mount one", "10.0.0.5 'copse service disable'"),
+            ("--move m2=10.0.0.5", "admit more clients", "grep -vxF"),
+            ("--move m2=10.0.0.5", "Start m2 at its new address. If you use copse.socket", "systemctl enable"),
+            ("--move m1=10.0.0.5", "takes no writes", "member update"),
+            ("--renew", "would refuse everyone who relies on them", "grep -c BEGIN")):
+        step = re.search(re.escape(warning) + r".*?\n  ([^\n]*)", printed[change], re.S)
+        assert step and next_command in step[1], (warning, printed[change])
+
+
+def test_each_heading_has_a_command(top):
+    for change, printed in printed_for_each_change(top).items():
+        assert not re.findall(r"^\S.*:\n(?!\n  \S)", printed, re.M), change
 
 
 def test_ssh_leaves_the_input_of_a_script_alone(top):
@@ -165,13 +219,13 @@ def test_a_fetched_password_replaces_none(top):
 
 
 def test_a_procedure_that_stops_a_member_first_checks_the_others(_):
-    stop_all = {"set-up", "begin-again", "majority-lost", "restore", "choose-another-backup", "go-back-to-etcd"}
+    stop_all = {"begin-again", "majority-lost", "restore", "choose-another-backup", "go-back-to-etcd"}
     only_member = {"add-member", "open-server", "restore-server", "new-address-single", "files-deleted"}
     no_member = {"remove-member", "reuse-host", "set-data-aside"}  # the cluster has let the host go
     checked = []
     for name, (_page, steps) in MANUAL.procedures.items():
         stops = re.search(r"service disable|systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", commands_of(steps))
-        if stops and name.removesuffix("-plain") not in stop_all | only_member | no_member:
+        if stops and name not in stop_all | only_member | no_member:
             assert "copse status" in steps[0].blocks[0].command, name
             checked.append(name)
     assert {"replace-member", "move-member", "peer-tls"} <= set(checked), checked
@@ -183,14 +237,13 @@ def test_only_one_section_moves_data_by_hand(_):
 
 
 def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
-    """For a new cluster, "Reuse a host" keeps them."""
     checked = []
     for name, (page, steps) in MANUAL.procedures.items():
         copy = re.search(r"scp .*(/\*|/ca\.pem) .*:/etc/copse/", commands_of(steps))
-        if copy and page in PAGES and name != "set-up":
+        if copy and page in PAGES:
             assert "cp -p --backup=numbered $f $f.old" in commands_of(steps)[:copy.start()], name
             checked.append(name)
-    assert {"give-settings", "move-member", "renew-certificates", "change-ca"} <= set(checked), checked
+    assert {"give-settings", "client-tls", "change-ca"} <= set(checked), checked
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ from lib.lan import Impossible, Lan
 from lib.procedure import has_worked
 from system.week.plain_hosts import COMPUTER, HOSTS, M1, PlainHosts, recast
 
+M4 = "10.0.0.4"
 # The CA is the right one, but the certificate of m2 does not name the address of m1.
 MIX_UP = "cp -r certs/m1 right && cp certs/m2/cert.pem certs/m2/key.pem certs/m1/"
 CORRECT = "scp right/cert.pem right/key.pem 10.0.0.1:/etc/copse/"
@@ -19,7 +20,7 @@ WRONG_NAME = "certificate is valid for other names"
 
 def set_up(hosts):
     hosts.lan.must("rm -rf typed-variables certs right")
-    for host in HOSTS:
+    for host in *HOSTS, M4:
         hosts.lan.machines[host].power_off()
         hosts.lan.must("ssh %s 'rm -rf /var/lib/copse /var/lib/typed-variables /var/lib/units/* /etc/default/copse /etc/copse/*'" % host)
     hosts.type("set-up-plain")
@@ -105,13 +106,26 @@ def test_a_new_certificate_authority(hosts):
     replace_certificate(hosts, [(host, command.replace("prod/", "certs/")) for host, command in commands_of(hosts, "change-ca", [6])])
 
 
+def test_a_new_member(hosts):
+    set_up(hosts)
+    serve_https(hosts)
+    hosts.must(COMPUTER, "copse init certs m4=10.0.0.4 && scp certs/m2/*.pem 10.0.0.4:/etc/copse/")
+    hosts.lan.write(M4 + "/etc/default/copse", recast(hosts.must(M1, "grep -v CLUSTER= /etc/default/copse"), M1, M4))
+    announce, join, check = (hosts.manual.steps("add-member")[number - 1].blocks[0].command for number in (3, 4, 5))
+    hosts.must(COMPUTER, announce)
+    hosts.must(M4, join)
+    check = check.replace("http:", "https:")
+    check_that_it_stops(hosts, check, WRONG_NAME)
+    type_all(hosts, [(COMPUTER, "scp certs/m4/*.pem 10.0.0.4:/etc/copse/"), (COMPUTER, check)])
+
+
 def main():
     quick_passwords.use()
     with Lan() as lan:
         lan.use_patient_copse()
         try:
             lan.connect()
-            for host in HOSTS:
+            for host in *HOSTS, M4:
                 lan.add(host)
         except Impossible as why:
             raise Skipped(why) from why

@@ -1,14 +1,19 @@
-"""The procedures of doc/operate.md and doc/proxy.md."""
+"""The procedures of doc/operate.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
 import re
 
 from system.procedures.site import ADMIN, MACHINE, Member
-from system.procedures.steps import Steps, address_of, procedure
+from system.procedures.steps import Printed, Steps, address_of, procedure
 from system.week.systemd_machines import eventually, on, sh, ssh, write
 
 
 def as_member(host):
     """For the procedures that need only a host."""
     return Member("", address_of(host), "", "")
+
+
+def addresses(members):
+    """As init takes them."""
+    return " ".join(m.name + "=" + m.host for m in members)
 
 
 def install(site, host):
@@ -51,9 +56,11 @@ def set_up(site, kind):
         on(used, "echo COPSE_JOIN=10.0.0.99 >>/etc/default/copse && cd /etc/copse && echo name: earlier >copse.yaml && echo earlier >ca.pem && "
            "touch key.pem && echo COPSE_CONFIG_FILE=copse.yaml >service.env")
         reuse(site, used, for_a_new_cluster=True)
-        with Steps(site, "set-up") as steps:
-            steps.cast(m1=site.members[0])
-            steps.type()
+        if site.kind == "init":
+            Printed(site, "prod " + addresses(site.members)).type()
+        else:
+            with Steps(site, "set-up-plain") as steps:
+                steps.type()
         assert on(used, "cat /etc/copse/copse.yaml.old /etc/copse/ca.pem.old") == "name: earlier\nearlier\n"
 
 
@@ -71,7 +78,9 @@ def set_up_with_urls(site):
         write(m.host, "/etc/default/copse", f"COPSE_NAME={m.name}\nCOPSE_LISTEN_PEER_URLS={m.peer_url}\n"
               f"COPSE_INITIAL_ADVERTISE_PEER_URLS={m.peer_url}\nCOPSE_LISTEN_CLIENT_URLS=http://0.0.0.0:2379\n"
               f"COPSE_ADVERTISE_CLIENT_URLS={m.client_url}\n")
-    with Steps(site, "set-up") as steps:
+        on(m.host, "echo COPSE_INITIAL_CLUSTER=%s >>/etc/default/copse && systemctl enable --now copse"
+           % ",".join(founder.name + "=" + founder.peer_url for founder in site.members))
+    with Steps(site, "set-up-plain") as steps:
         steps.skip(1)
         steps.type_rest()
 
@@ -95,12 +104,12 @@ def update_endpoints(site):
         steps.type()
 
 
-def give_settings(site, member, is_new=False, old_host=None, names_all=False):
+def give_settings(site, member, old_host=None, names_all=False):
     """For a host that is new or reinstalled, or has had the address OLD_HOST. NAMES_ALL types the steps that are needed once
     if addresses have changed."""
     with Steps(site, "give-settings") as steps:
         steps.cast(m3=member, texts={"10.0.9.3": old_host or ""},
-                   conditions={"if the member is new": is_new, "if a rebuild or restore has new addresses": names_all,
+                   conditions={"if a rebuild or restore has new addresses": names_all,
                                "if it is new or reinstalled": not old_host, "if only its address has changed": bool(old_host)})
         steps.type(1)
         for equip in site.equip:
@@ -126,7 +135,8 @@ def prepare_new_member(site):
     if site.has_run_copse(new.host):
         reuse(site, new.host)
     site.members.append(new)
-    give_settings(site, new, is_new=True)
+    if site.kind != "init":
+        give_settings(site, new)
     return new
 
 
@@ -138,10 +148,16 @@ def own_wal_disk(site, steps):
             steps.type()
 
 
-@procedure("move-member")
-def move_member(site, steps):
-    old = site.random.choice(site.members)
-    new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
+def move_as_printed(site, steps, old, new):
+    printed = steps.printed_instead("prod --move " + addresses([new]))
+    printed.type(through="service disable")
+    if new.host not in site.servers:
+        printed.take(through=old.host + " 'copse service set-aside'")  # init says to skip these
+        site.change_address(old.host)
+    printed.type()
+
+
+def move_by_hand(site, steps, old, new):
     asked = site.random.choice([m for m in site.members if m != old] or [old])
     steps.cast(m1=asked, m2=old, m5=new, hosts={"the old host": [old], "the new host": [new]})
     stop = steps.number_of("service disable")
@@ -149,10 +165,18 @@ def move_member(site, steps):
     if new.host not in site.servers:
         steps.skip(*range(stop, int(re.search(r"go on with step (\d+)", steps.steps[stop - 1].text)[1])))
         site.change_address(old.host)
-    site.members[site.members.index(old)] = new
     steps.type_before(steps.number_of("systemctl enable"))
     for equip in site.equip:
         equip(new)
+
+
+@procedure("move-member")
+def move_member(site, steps):
+    old = site.random.choice(site.members)
+    new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
+    move = move_as_printed if site.kind == "init" else move_by_hand
+    move(site, steps, old, new)
+    site.members[site.members.index(old)] = new
     steps.type_rest()
     update_endpoints(site)
 
@@ -193,20 +217,33 @@ def set_data_aside(site, steps):
     on(host, "test ! -e /var/lib/copse/member && copse verify /var/lib/copse/old-*")
 
 
+def remove(site, steps, member, member_id=None):
+    command = "member remove " + (member_id or member.name)
+    if site.kind == "init":
+        printed = steps.printed_instead("prod --remove " + member.name)
+        printed.replace("member remove " + member.name, command)
+        printed.type()
+    else:
+        steps.cast(m3=member, conditions={"if the host still exists": True}, texts={"member remove m3": command})
+        steps.type()
+
+
 @procedure("remove-member", when=lambda site: len(site.members) > 1)
 def remove_member(site, steps):
     member = site.random.choice(site.members)
-    steps.cast(m3=member, conditions={"if the host still exists": True})
     site.members.remove(member)
-    steps.type()
+    remove(site, steps, member)
     update_endpoints(site)
 
 
 def add(site, steps, count=1):
     """Returns the new members."""
     new = [prepare_new_member(site) for _ in range(count)]
-    steps.cast(m1=site.members[0])
-    join_in_turn(steps, new, example="m4")
+    if site.kind == "init":
+        steps.printed_instead("prod --add " + addresses(new)).type()
+    else:
+        steps.cast(m1=site.members[0])
+        join_in_turn(steps, new, example="m4")
     return new
 
 
@@ -230,5 +267,4 @@ def undo_addition(site, steps):
             sh("copse init prod --add %s=%s" % (new.name, new.host))
         sh("copse member add %s %s" % (new.name, new.peer_url))
     member_id = re.search(r"^(\w+).*peerURLs=" + re.escape(new.peer_url), sh("copse member list"), re.M)[1]
-    steps.cast(m3=new, conditions={"if the host still exists": True}, texts={"member remove m3": "member remove " + member_id})
-    steps.type()
+    remove(site, steps, new, member_id)

@@ -154,9 +154,23 @@ def check_that_members_serve_their_files(site, before):
 @procedure("renew-certificates", when=has_certificates)
 def renew_certificates(site, steps):
     before = list(map(served_certificate, site.members))
-    steps.cast(texts={"prod": certificates_of(site)})
     with clients_keep_running(site):
-        steps.type()
+        printed = steps.printed_instead(certificates_of(site) + " --renew")
+        if not has_tls(site.members[0].client_url):
+            printed.replace("https:", "http:")
+        printed.type()
+        sh("scp %s/ca.pem %s:/etc/copse/" % (certificates_of(site), MACHINE))
+    check_that_members_serve_their_files(site, before)
+
+
+@procedure("renew-own-certificates", when=has_certificates, types="renew-certificates")
+def renew_own_certificates(site, steps):
+    """init plays the operator's own CA."""
+    before = list(map(served_certificate, site.members))
+    sh("copse init %s --renew" % certificates_of(site))
+    steps.cast(texts={"scp ": "scp %s/" % certificates_of(site)})
+    with clients_keep_running(site):
+        one_at_a_time(site, steps, *steps.repeated())
     check_that_members_serve_their_files(site, before)
 
 

@@ -1,4 +1,4 @@
-"""Types the steps of a procedure from the manual, with the real members in place of those of its example."""
+"""Types the steps of a procedure from the manual, with the real members in place of those of its example, or those that init prints."""
 import dataclasses
 import os
 import pathlib
@@ -9,7 +9,7 @@ from typing import Callable
 from lib.harness import wait_for
 from lib.procedure import Manual, has_worked
 from system.procedures.site import ADMIN, MACHINE, Member, has_timer
-from system.week.systemd_machines import attempt, on, ssh
+from system.week.systemd_machines import attempt, on, sh, ssh
 
 MANUAL = Manual()
 OLD = "old-"  # before the name of a procedure that is typed from the manual of 1.8.0, whose steps must keep working
@@ -25,8 +25,7 @@ LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.pee
 # Each block has a shell of its own, so the variables of a host's shell are kept in this file.
 VARIABLES = "/run/typed-variables"
 # These jobs have a procedure of their own for a cluster with plain settings.
-PLAIN = {"set-up": "set-up-plain", "give-settings": "give-settings-plain", "old-majority-lost": "old-majority-lost-plain",
-         "old-restore": "old-restore-plain"}
+PLAIN = {"give-settings": "give-settings-plain", "old-majority-lost": "old-majority-lost-plain", "old-restore": "old-restore-plain"}
 
 
 @dataclasses.dataclass
@@ -70,6 +69,30 @@ def type_on(host, command):
     if host == ADMIN:
         return type_here(command)
     return attempt(ssh(host, shell_of("[ ! -e {0} ] || . {0}\ntrap 'export -p >{0}' EXIT\ncd\n{1}".format(VARIABLES, command))))
+
+
+class Printed:
+    """Runs `copse init WORDS`, and types the commands that it prints on the operator's computer."""
+
+    def __init__(self, site, words):
+        self.site, self.what = site, "copse init " + words
+        self.left = re.findall(r"^  (?!https:|#)(.*)", sh(self.what), re.M)
+        assert self.left, self.what + " prints no command"
+
+    def replace(self, old, new):
+        self.left = [command.replace(old, new) for command in self.left]
+
+    def take(self, through=None):
+        """Removes and returns the commands up to the next one that has the text THROUGH, or all that are left."""
+        count = next(number for number, command in enumerate(self.left, 1) if through in command) if through else len(self.left)
+        taken, self.left = self.left[:count], self.left[count:]
+        return taken
+
+    def type(self, through=None):
+        for command in self.take(through):
+            done = type_here(command)
+            self.site.transcript.append("# %s\n%s\n%s" % (self.what, command, "".join("> " + line for line in done.stdout.splitlines(True))))
+            assert has_worked(done), "%s: exit status %d of %s" % (self.what, done.returncode, command)
 
 
 class Steps:
@@ -129,6 +152,11 @@ class Steps:
     def skip(self, *numbers):
         """For steps that this run does not need, by the words of the page."""
         self.left.difference_update(numbers)
+
+    def printed_instead(self, words):
+        """For a cluster whose reader runs `copse init WORDS` in place of these steps."""
+        self.left.clear()
+        return Printed(self.site, words)
 
     def named(self, phrase):
         """Returns the hosts of a phrase, each with the members that are cast during its turn."""

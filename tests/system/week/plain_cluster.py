@@ -78,7 +78,7 @@ def test_members_that_lose_their_disks_found_no_second_cluster(hosts):
 def test_a_rebuild_tells_a_second_founding_from_the_first(hosts):
     """The set-up lacks its last step, as in a cluster that an earlier manual has set up."""
     clean(hosts)
-    hosts.type("set-up-plain", [1, 2, 3])
+    hosts.type("set-up-plain", [1, 2])
     write_to_all(hosts)
     back_up(hosts)
     two_return_empty_while_the_third_is_down(hosts)
