@@ -174,16 +174,37 @@ def test_times_are_understood_or_refused():
                 assert settle(page).startswith("Not saved.") and server.index() == index, text
 
 
+def test_overwrite_leaves_the_ttl_that_the_field_shows():
+    field = "document.querySelector('input.time').value"
+    with Member() as server:
+        put(server, "/k", "v")
+        with Tab(server, "#/k") as page:
+            page.click("button.edit")
+            put(server, "/k", "theirs", ttl=9000)
+            page.press("Enter", CTRL)
+            page.wait(field)
+            page.click("button.overwrite")
+            assert settle(page) is None and server.node("/k")["ttl"] > 8000
+            go(page, "new")
+            retype(page, "input.name", "/k")
+            page.press("Enter", CTRL)
+            assert "already exists" in settle(page) and page.run(field) == ""
+            page.click("button.overwrite")
+            assert settle(page) is None and "ttl" not in server.node("/k")
+
+
 def test_names_are_understood_or_refused():
     with Member() as server:
         put(server, "/d/ old /k ", "v")
+        put(server, "/d/odd\u200b/first", "v")
         with Tab(server, "#/d/%20old%20/k%20") as page:
             page.click("button.edit")
             page.type("2")
             page.press("Enter", CTRL)
             assert settle(page) is None and nodes_of(server)["d/ old /k "]["value"] == "v2"
             for text, key in ((" /d/a b ", "d/a b"), ("d/ old /new", "d/ old /new"), ("/d /k", None), ("/d/ k", None), ("/d/e /", None),
-                              ("/d/../k", None), ("/d/.", None)):
+                              ("/d/../k", None), ("/d/.", None), ("\u200b/d/pas\u00adted \u200b", "d/pasted"), ("/d/\u200b.", None),
+                              ("/d/odd\u200b/k\u2060", "d/odd\u200b/k"), ("/d/👩\u200d🔧", "d/👩\u200d🔧")):
                 before = set(nodes_of(server))
                 go(page, "new")
                 retype(page, "input.name", text)

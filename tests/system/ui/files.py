@@ -54,6 +54,12 @@ def test_files_are_small():
     assert sum(sizes.values()) <= BYTES_MAX, "%d bytes, %d are allowed: %s" % (sum(sizes.values()), BYTES_MAX, sizes)
 
 
+def test_no_field_is_restored():
+    """After a reload, Firefox would fill in the old text without an event, and the page would show what does not match it."""
+    fields = re.findall(r"<input [^>]*>", source("index.html").decode())
+    assert fields and [field for field in fields if 'autocomplete="off"' not in field] == []
+
+
 def test_addresses_are_relative():
     """Behind a proxy, the page may be below a prefix."""
     for name in os.listdir(SOURCE):

@@ -235,6 +235,43 @@ def saving_and_typing_on(p):
     assert p.check() is None and p.page.run("location.hash") == "#/" + key
 
 
+def typing_while_saving(p):
+    """What is typed during each step of Ctrl+S stays in the text, and waits for the next save."""
+    key, = p.action.effect
+    p.begin()
+    retype(p.page, "textarea", "port ")
+    p.keys[key] = "port "
+    for stop, digit in ("read", "8"), ("request", "0"), ("response", "1"):
+        p.page.run("net.stop = '%s'" % stop)
+        p.page.press("s", CTRL)
+        p.page.wait("net.held.length")
+        p.page.press(digit)
+        assert "changed since" in p.check().lower()
+        p.keys[key] += digit
+    p.page.press("Escape")
+    p.page.wait_text("Discard your changes?")
+    p.page.press("Escape")
+    p.page.wait("!document.querySelector('dialog')")
+    p.press_enter()
+    assert p.check() is None
+
+
+def tree_that_scrolls(p):
+    """A clicked row stays under the pointer, also at the lower edge, so the click above it chooses its neighbour."""
+    fillers = {"app/%s%02d" % (letter, n): "" for letter in "az" for n in range(40)}
+    assert p.server.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/" + key, "value": ""} for key in fillers]}).status == 200
+    p.keys.update(fillers)
+    p.page.wait("document.getElementById('rows').clientHeight > 80 * 28")
+    p.page.run("document.getElementById('tree').scrollTop = 28 * 40")
+    p.page.wait("document.getElementById('row/app/z00')?.scrollIntoView({block: 'end'}) ?? !!document.getElementById('row/app/z00')")
+    x, y = p.middle("[id='row/app/z00']")
+    for rows_up, key in enumerate(("/app/z00", "/app/other", "/app/k")):
+        p.page.click_at(x, y - 28 * rows_up)
+        p.page.wait("document.querySelector('#panel h1')?.textContent === %r" % key)
+    p.begin()
+    p.finish()
+
+
 def input_method(p):
     p.begin()
     for key, modifiers in ("Enter", 0), ("Enter", CTRL), ("Escape", 0):
@@ -454,11 +491,12 @@ HABITS = (second_click, repeated_key, held_key, tab_and_space, input_method, typ
           another_key, another_key_while_slow, reload, reload_while_slow, cancel, lost_response, no_response, no_response_to_the_read,
           colleague_writes, colleague_deletes, colleague_writes_meanwhile, colleague_deletes_meanwhile)
 MORE = {
-    "save": (*HABITS, tab_and_space_in_one_line, held_tab_from_elsewhere, saving_and_typing_on, selecting_a_word),
+    "save": (*HABITS, tab_and_space_in_one_line, held_tab_from_elsewhere, saving_and_typing_on, typing_while_saving,
+             selecting_a_word, tree_that_scrolls),
     "rename": HABITS,
-    "create": (another_key_while_slow, saving_and_typing_on),
+    "create": (another_key_while_slow, saving_and_typing_on, typing_while_saving),
     "overwrite": (typing_after_a_conflict, only_the_keyboard, colleague_writes_meanwhile),
-    "delete": (held_key, dialog_under_the_pointer, slow_next_key, colleague_writes),
+    "delete": (held_key, dialog_under_the_pointer, slow_next_key, colleague_writes, tree_that_scrolls),
     "delete_directory": (colleague_adds, colleague_replaces, heartbeat, slow_dialog),
     "undo": (slow_dialog,),
 }

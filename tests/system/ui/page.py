@@ -63,8 +63,8 @@ def test_keyboard_does_everything():
             for key, at in (("ArrowDown", "#/app"), ("ArrowRight", "#/app"), ("ArrowDown", "#/app/_owner"),
                             ("ArrowDown", "#/app/config")):
                 page.press(key)
-                page.wait("location.hash === %r && !!document.getElementById(%r)?.ariaSelected" % (at, at[1:]))
-                page.wait("!%r.includes('Right') || !!document.getElementById('/app/config')" % key)
+                page.wait("location.hash === %r && !!document.getElementById(%r)?.ariaSelected" % (at, 'row' + at[1:]))
+                page.wait("!%r.includes('Right') || !!document.getElementById('row/app/config')" % key)
             page.wait_text('"host": "10.0.0.7"')
             page.press("Enter")
             page.wait("document.activeElement.tagName === 'TEXTAREA'")
@@ -220,7 +220,7 @@ def test_many_keys_and_writes():
         with Tab(server, "#/many") as page:
             page.wait_text("20,000 keys")
             page.press("ArrowRight")
-            page.wait("!!document.getElementById('/many/000010')")  # in the tree; the panel shows it earlier
+            page.wait("!!document.getElementById('row/many/000010')")  # in the tree; the panel shows it earlier
             assert page.run("document.querySelectorAll('.row').length") < 100
             for known in (1000, 2000, 4000):
                 page.run("document.getElementById('tree').scrollTop = 1e9")
@@ -380,6 +380,20 @@ def test_arrows_reach_every_key():
             page.wait_text("deep/")
             go(page, deep)
             page.wait("document.querySelector('[aria-selected=true] .name')?.clientWidth > 30", "a name at level 41 is readable")
+
+
+def test_the_tree_names_only_a_row_that_exists():
+    """Only the rows in sight are in the document."""
+    active = "document.getElementById('tree').getAttribute('aria-activedescendant')"
+    with Member() as server:
+        write_many(server, [request("PUT", "/k%02d" % i) for i in range(100)], 8)
+        with Tab(server) as page:
+            page.wait_text("k01")
+            assert page.run(active) is None
+            page.press("ArrowDown")
+            page.wait("document.getElementById(%s)?.textContent === 'k00'" % active)
+            page.run("document.getElementById('tree').scrollTop = 1e9")
+            page.wait(active + " === null")
 
 
 def test_text_has_contrast():

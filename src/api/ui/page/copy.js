@@ -1,7 +1,7 @@
 /* Rename and Duplicate: one transaction, by the rules of copse mv and cp -r. */
 import {askAndShow, el, json} from './base.js';
 import {readRules} from './history.js';
-import {parseKey} from './input.js';
+import {parseKey, withoutInvisible} from './input.js';
 import {mayReadInside, mayWrite, mayWriteInside, readable, rights} from './rights.js';
 import {isWithin, receive} from './tree.js';
 import {MEMBER_TOO_OLD, command, isBinary, readSize, readWholeTree} from './whole_tree.js';
@@ -14,7 +14,7 @@ const RENAME = {verb: 'Rename', words: ['mv'], moves: true};
 const DUPLICATE = {verb: 'Duplicate', words: ['cp', '-r'], moves: false};
 
 async function parseTarget(typed, source) {
-	if (!typed.trim().startsWith('/')) throw new Error('Type the whole new name, from the first slash.');
+	if (!withoutInvisible(typed).trim().startsWith('/')) throw new Error('Type the whole new name, from the first slash.');
 	const target = await parseKey(typed);
 	if (target === source) throw new Error('Type another name.');
 	if (isWithin(target, source)) throw new Error(`${target} lies in ${source}.`);

@@ -11,6 +11,7 @@ import {handleTab, withLineNumbers} from './text_area.js';
 import {find, readFacts, receive, secondsLeft} from './tree.js';
 
 const SAVED = 'Saved. Esc closes the editor.';
+const CHANGED = 'Changed since you saved.';
 
 /* A text area turns every line end into LF. That can be undone only if all were CRLF. */
 const hasOnlyCrlf = value => value.includes('\r\n') && !/\r(?!\n)|(?<!\r)\n/.test(value);
@@ -25,7 +26,7 @@ function explainConflict(seen, now) {
 /* SEEN is the value as it was shown. Without it, KEY is the directory for a new key.
  * CLOSE gets the key, unless it is new and was never saved. */
 export function newEditor(key, seen, close) {
-	const isNew = !seen, {expires} = find(key) ?? {};
+	const isNew = !seen, node = find(key);
 	const lineEnd = hasOnlyCrlf(seen?.value ?? '') ? '\r\n' : '\n';
 	const name = el('input.name', {value: key, ariaLabel: 'Key', spellcheck: false});
 	const text = el('textarea', {value: seen?.value ?? '', ariaLabel: 'Value', spellcheck: false});
@@ -42,18 +43,19 @@ export function newEditor(key, seen, close) {
 			el('button.cancel', {title: 'Esc', onclick: cancel}, 'Cancel'),
 			el('span.hint.shortcuts', 'Tab indents, and Shift+Tab leaves the text.')));
 	const typedValue = () => text.value.replaceAll('\n', lineEnd);
-	let hasChanged = false, hasNewTtl = false;
+	let hasChanged = false;
+	let keepsTtl = !isNew; // otherwise Save writes what the field says
 	let conflict = null; // has the server's value as `now`
 	let sent = []; // after a lost response, our own value on the server is no conflict
 
 	if (text.value.includes('\n')) text.setSelectionRange(0, 0); // a file opens at its top
-	if (!isNew && expires) ttl.value = `${secondsLeft({expires}) || 1}s`;
+	if (node?.expires) showTtl(secondsLeft(node) || 1);
 	handleTab(text, ttl);
-	ttl.oninput = () => { hasNewTtl = true; };
+	ttl.oninput = () => { keepsTtl = false; };
 	name.oninput = () => startFrom(null);
 	element.oninput = () => {
 		hasChanged = true;
-		if (notice.textContent === SAVED) notice.textContent = 'Changed since you saved.';
+		if (notice.textContent === SAVED) notice.textContent = CHANGED;
 		if (conflict) drawDiff();
 	};
 	element.onkeydown = event => {
@@ -64,6 +66,10 @@ export function newEditor(key, seen, close) {
 		else save(seen, event.key !== 'Enter');
 	};
 
+	function showTtl(seconds) {
+		if (keepsTtl) ttl.value = seconds ? `${seconds}s` : '';
+	}
+
 	function startFrom(value) {
 		seen = value;
 		conflict = null;
@@ -73,25 +79,25 @@ export function newEditor(key, seen, close) {
 	}
 
 	/* People type on after Ctrl+S, and outside the editor, their keys would be shortcuts. */
-	function goOnEditing(index) {
-		startFrom({value: typedValue().slice(0, VALUE_LENGTH), index});
-		hasChanged = false;
-		notice.textContent = SAVED;
+	function goOnEditing(value, saved) {
+		startFrom({value: value.slice(0, VALUE_LENGTH), index: saved.modifiedIndex});
+		hasChanged = value !== typedValue();
+		notice.textContent = hasChanged ? CHANGED : SAVED;
 	}
 
 	async function cancel() {
 		if (!hasChanged || await confirmed('Discard your changes?', 'Discard')) close(seen ? key : undefined);
 	}
 
-	/* REPLACED is the value that the user means to replace. */
+	/* REPLACED is the value that the user means to replace. If the editor stays open, the text stays writable. */
 	async function save(replaced, staysOpen) {
-		const warning = replaced && jsonWarning(replaced.value, text.value);
+		const value = typedValue(), warning = replaced && jsonWarning(replaced.value, text.value);
 		if (warning && !await confirmed(warning, 'Save anyway')) return;
 		notice.textContent = WAITING;
 		try {
-			const event = await whileLocked(element, () => write(replaced));
+			const event = await whileLocked(element, () => write(replaced, value), staysOpen && text);
 			receive(event);
-			if (staysOpen && !event.node.dir) goOnEditing(event.node.modifiedIndex);
+			if (staysOpen && !event.node.dir) goOnEditing(value, event.node);
 			else close(event.node.key);
 		} catch (error) {
 			if ('now' in error) showConflict(error);
@@ -99,18 +105,18 @@ export function newEditor(key, seen, close) {
 		}
 	}
 
-	async function write(replaced) {
+	async function write(replaced, value) {
 		if (isNew) key = await parsePath(name.value);
-		if (!key.endsWith('/')) return writeIfUnchanged(key, [replaced, ...sent], putValue);
-		if (text.value) throw new Error('A directory has no value. Add a name after the slash.');
+		if (!key.endsWith('/')) return writeIfUnchanged(key, [replaced, ...sent], condition => putValue(value, condition));
+		if (value) throw new Error('A directory has no value. Add a name after the slash.');
 		return put({dir: true, prevExist: false}, parseTtl(ttl.value));
 	}
 
-	async function putValue(condition) {
-		const kept = !hasNewTtl && await readFacts(key);
+	async function putValue(value, condition) {
+		const kept = keepsTtl && await readFacts(key);
 		const seconds = kept ? kept.ttl : parseTtl(ttl.value);
-		sent.push({value: typedValue()});
-		return put({value: typedValue(), ...condition}, seconds);
+		sent.push({value});
+		return put({value, ...condition}, seconds);
 	}
 
 	function put(fields, seconds) {
@@ -133,6 +139,7 @@ export function newEditor(key, seen, close) {
 		theirs.replaceChildren(...markLineEnd(now?.value ?? ''));
 		element.classList.add('conflict');
 		drawDiff();
+		if (now) readFacts(key).then(facts => showTtl(facts?.ttl), () => {}); // Overwrite keeps their TTL
 	}
 
 	return {element, field: isNew ? name : text, isUnsaved: () => hasChanged || element.ariaBusy};

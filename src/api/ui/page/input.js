@@ -3,6 +3,7 @@ import {find, readFacts} from './tree.js';
 
 const UNIT_SECONDS = {ms: 0.001, s: 1, m: 60, h: 3600, d: 86400, w: 604800};
 const TERM = /(\d+\.?\d*|\.\d+) *(ms|[smhdw]) */gy;
+const INVISIBLE = /[\u00ad\u200b\u200e\u200f\u2060\ufeff]/g; // not the joiners, which emoji and some scripts need
 const SECONDS_MAX = 100 * 365 * 86400;
 
 /* Takes a sum such as 1d12h, as the command line does. */
@@ -29,9 +30,13 @@ export function parseTtl(typed) {
 	return parseTime(/^\d+$/.test(text) ? `${text}s` : text);
 }
 
+/* Text from a chat or a wiki may bring invisible characters along. A name that exists keeps them. */
+export const withoutInvisible = path => path.split('/')
+	.map((name, i, names) => (find(names.slice(0, i + 1).join('/')) ? name : name.replace(INVISIBLE, ''))).join('/');
+
 /* Returns the clean path of a new key or directory. A last slash stays. */
 export async function parsePath(typed) {
-	const path = `/${typed.trim()}`.replace(/\/+/g, '/');
+	const path = `/${withoutInvisible(typed).trim()}`.replace(/\/+/g, '/');
 	let key = '';
 	for (const name of path.split('/').slice(1)) {
 		key += `/${name}`;

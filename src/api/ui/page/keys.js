@@ -49,7 +49,7 @@ export async function showKey(newKey) {
 	if (key === NEW && !editors.has(NEW)) edit((near.isDir ? withSlash(near) : near.key).replace(/[^/]*$/, ''));
 	drawTree();
 	const y = chosenIndex() * ROW_HEIGHT;
-	if (y >= 0) tree.scrollTop = Math.min(Math.max(tree.scrollTop, y + 2 * ROW_HEIGHT - tree.clientHeight), y);
+	if (y >= 0) tree.scrollTop = Math.min(Math.max(tree.scrollTop, y + ROW_HEIGHT - tree.clientHeight), y);
 	editors.get(key)?.field.focus(); // after another screen, it is not drawn again
 	await drawPanel();
 }
@@ -106,7 +106,9 @@ function drawTree() {
 		e.style.paddingLeft = `min(${row.level * 16 - 8}px, 50%)`;
 		return e;
 	}));
-	tree.setAttribute('aria-activedescendant', encodeURI(key));
+	const chosen = box.querySelector('[aria-selected=true]');
+	if (chosen) tree.setAttribute('aria-activedescendant', chosen.id);
+	else tree.removeAttribute('aria-activedescendant');
 	if (inSight.some(({node}) => node?.removed)) setTimeout(draw, 600);
 	drawnAt = performance.now();
 }
@@ -118,7 +120,8 @@ function place(elements) {
 }
 
 function drawNode({node, level, isOpen, position, siblings}) {
-	node.row ??= el('div', {role: 'treeitem', id: encodeURI(node.key)}, el('i'), el('span.name'), el('span.preview'), el('span.ttl'));
+	/* The browser would scroll to a row whose id is the fragment of the address. */
+	node.row ??= el('div', {role: 'treeitem', id: `row${encodeURI(node.key)}`}, el('i'), el('span.name'), el('span.preview'), el('span.ttl'));
 	const {row, name, value = '', isDir} = node, [, label, preview, ttl] = row.children;
 	Object.assign(row, {node, ariaLevel: level, ariaPosInSet: position, ariaSetSize: siblings.size,
 		ariaSelected: node.key === key, ariaExpanded: isDir ? isOpen : null,

@@ -2,8 +2,8 @@
 
 let running = 0;
 
-/* Locks the buttons and fields of FORM until WRITE ends. */
-export async function whileLocked(form, write) {
+/* Locks the buttons and fields of FORM, except the field EXEMPT, until WRITE ends. */
+export async function whileLocked(form, write, exempt) {
 	const buttons = form.querySelectorAll('button:enabled');
 	const fields = form.querySelectorAll('input, textarea');
 	const focused = document.activeElement;
@@ -11,7 +11,7 @@ export async function whileLocked(form, write) {
 		running += isLocked ? 1 : -1;
 		form.ariaBusy = isLocked || null;
 		for (const button of buttons) button.disabled = isLocked;
-		for (const field of fields) field.readOnly = isLocked;
+		for (const field of fields) field.readOnly = isLocked && field !== exempt;
 	};
 	lock(true);
 	try {

@@ -58,6 +58,7 @@ async function toggle(node) {
 function moveTo(node) {
 	if (!node) return;
 	hideValues(false);
+	byId('tree').focus(); // or Enter would follow a link that was clicked before
 	history.replaceState(null, '', `#${encodeURI(node.key)}`);
 	route();
 }
