@@ -62,7 +62,7 @@ function drawNow() {
 
 /* Once a frame, however many events come. */
 export function draw() {
-	frame ||= requestAnimationFrame(drawNow);
+	if (!frame) frame = requestAnimationFrame(drawNow);
 }
 
 /* A key whose time is over is read again: it may have been refreshed. */
