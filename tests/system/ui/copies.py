@@ -21,6 +21,9 @@ ODD = {"/_hidden/_k": {"value": ""}, "/ a b /%41?#+&\\": {"value": "\ufeff\0\r\n
 TREES = {"odd": ODD, "value": {"": {"value": "v" * 200000, "ttl": HOUR}}, "empty": {"": {"dir": True}},
          "most": {"/%d" % n: {"value": ""} for n in range(4095)}}
 COMMANDS = {"duplicate": ("cp", "-r"), "rename": ("mv",)}
+SELECT_COMMAND = """[...document.querySelectorAll('.command')].map(e => (getSelection().selectAllChildren(e), `${getSelection()}`))[0]"""
+LINES_OF_OPTIONS = """[...document.querySelectorAll('.command span')].filter(e => e.textContent.startsWith('--'))
+    .map(e => Math.round(e.getBoundingClientRect().height / 20))"""
 
 
 def plant(server, top, tree):
@@ -64,7 +67,7 @@ def check_download(server, page, top, name):
 
 
 def paste(advice):
-    script = 'copse() { "$COPSE" --timeout 180s --total-timeout 180s "$@"; }; ' + advice.partition("\n")[2]
+    script = 'copse() { "$COPSE" --timeout 180s --total-timeout 180s "$@"; }; ' + advice[advice.index("copse --endpoints"):]
     return subprocess.run(["sh", "-c", script], env=environment(), check=True, capture_output=True, text=True).stdout
 
 
@@ -116,7 +119,11 @@ def test_what_the_page_cannot_carry_gets_a_command():
         for top in "/lock", source:
             show(page, top)
             page.click("button.download")
-            assert '"exported"' in paste(page.wait("document.querySelector('dialog p')?.textContent"))
+            assert '"exported"' in paste(page.wait(SELECT_COMMAND))
+            assert page.run("[...document.querySelectorAll('dialog button')].map(e => e.textContent)") == ["Close"]
+            for width in range(320, 440, 8):
+                page.look(width)
+                assert page.run(LINES_OF_OPTIONS) == [1, 1], width
             look_at(page, "download")
             page.press("Escape")
             settle(page)

@@ -160,7 +160,8 @@ def test_times_are_understood_or_refused():
     with Member() as server:
         put(server, "/k", "v")
         with Tab(server, "#/k") as page:
-            for text, seconds in ("24h", 86400), ("0", 0), (" 9000 ", 9000), ("1d 12h", 129600), ("1.1h", 3960), ("0s", 0), ("2w", 1209600):
+            for text, seconds in ("24h", 86400), ("0", 0), (" 9000 ", 9000), ("1d 12h", 129600), ("1.1h", 3960), ("0s", 0), ("2w", 1209600), \
+                    ("23 h 59 min", 86340):
                 page.click("button.edit")
                 retype(page, "input.time", text)
                 page.press("Enter", CTRL)
@@ -172,6 +173,84 @@ def test_times_are_understood_or_refused():
                 retype(page, "input.time", text)
                 page.press("Enter", CTRL)
                 assert settle(page).startswith("Not saved.") and server.index() == index, text
+
+
+def test_times_are_shown_in_two_units():
+    texts = {0: "0 s", 8: "8 s", 60: "1 min", 299: "4 min 59 s", 3601: "1 h", 86381: "23 h 59 min", 90000: "1 d 1 h", 315360000: "3650 d"}
+    with Member() as server:
+        put(server, "/k", "a\nb", ttl=86399)
+        with Tab(server, "#/k") as page:
+            assert page.run("import('./base.js').then(base => %s.map(base.timeText))" % list(texts)) == list(texts.values())
+            page.wait_text("expires in 23 h 5")
+            page.click("button.edit")
+            assert page.run("document.querySelector('input.time').value").startswith("23 h 5")
+            for typed, expiry in ("1830", " The key expires in 30 min"), ("0", " Esc closes"):
+                retype(page, "input.time", typed)
+                page.press("s", CTRL)
+                assert settle(page).startswith("Saved." + expiry)
+
+
+def test_format_changes_only_white_space():
+    line = '\ufeff{"z":12345678901234567890,"1":[1.0,1e3,{}],"z":"\\u00e9\\" ,:{"}\r\n'
+    indented = '\ufeff{\n  "z": 12345678901234567890,\n  "1": [\n    1.0,\n    1e3,\n    {}\n  ],\n  "z": "\\u00e9\\" ,:{"\n}\n'
+    long = "[" + "1," * 200 + "1]"
+    with Member() as server:
+        put(server, "/k", line)
+        with Tab(server, "#/k") as page:
+            page.click("button.edit")
+            look_at(page, "format")
+            page.click("button.format")
+            assert page.run(TEXT + ".value") == indented and server.get("/k") == line
+            page.press("z", CTRL)
+            assert page.run(TEXT + ".value") == line.replace("\r", "")
+            page.click("button.format")
+            page.press("s", CTRL)
+            assert settle(page).startswith("Saved.") and server.get("/k") == indented.replace("\n", "\r\n")
+            for text, is_offered in ('{"a":1,}', False), ("a: [1,2]", False), (long, True):
+                retype(page, "textarea", text)
+                assert ("Format" in page.run(OFFERS)) == is_offered, text
+            page.click("button.format")
+            assert page.run(NUMBERS + ".textContent").split()[-1] == "203"
+            page.click("button.cancel")
+            page.click("dialog button.danger")
+            assert settle(page) is None and server.get("/k") == indented.replace("\n", "\r\n")
+
+
+def test_the_actions_stay_in_one_place():
+    with Member() as server, Tab(server) as page:
+        put(server, "/a", "1")
+        put(server, "/b", FILE)
+        for width in 375, 1280:
+            page.look(width)
+            places = []
+            for key in "/a", "/b":
+                go(page, key)
+                page.wait("document.querySelector('#panel h1')?.textContent === %r" % key)
+                places.append(box_of(page, "button.danger"))
+            assert places[0] == places[1] and places[0]["right"] <= width
+        assert places[0]["top"] == box_of(page, "#panel h1")["top"]
+
+
+def test_rename_and_delete_name_the_machines_that_pull():
+    with Member() as server:
+        for key in "/site/app.conf", "/other":
+            put(server, key, "1")
+        store(server, {"web%d" % n: report(server, "/site") for n in range(7)})
+        with Tab(server) as page:
+            for key in "/site", "/site/app.conf", "/other":
+                go(page, key)
+                page.wait("document.querySelector('#panel h1')?.textContent.replace(/\\/$/, '') === %r" % key)
+                page.wait_text("No history is kept" if key == "/other" else "Pulled by 7 machines")
+                for button in "rename", "danger", "duplicate":
+                    page.click("button." + button)
+                    if key == "/other" or button == "duplicate":
+                        assert "pulled by" not in page.wait("document.querySelector('dialog')?.textContent")
+                    else:
+                        page.wait_text("This is pulled by 7 machines: web0, web1, web2, web3, web4 and 2 more.")
+                    if key == "/site":
+                        look_at(page, "pulled-" + button)
+                    page.press("Escape")
+                    settle(page)
 
 
 def test_overwrite_leaves_the_ttl_that_the_field_shows():

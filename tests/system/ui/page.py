@@ -50,7 +50,7 @@ def test_rows_follow_the_server():
                 show_short_lived(server, page, "/a/late", "second", "second")
                 return server.ask("PUT", "/v2/keys/a/late", "refresh=true&ttl=300")[0] == 200  # no event
             wait_for(is_refreshed, "each key expires before it is refreshed")
-            page.wait("[...document.querySelectorAll('.row .ttl')].some(e => parseInt(e.textContent) > 20)")
+            page.wait("[...document.querySelectorAll('.row .ttl')].some(e => e.textContent.includes('min'))")
             server.ask("DELETE", "/v2/keys/a?recursive=true")
             page.wait_text("No keys yet")
 

@@ -178,7 +178,7 @@ def test_refreshed_keys_count_on_out_of_sight():
                 page.run("document.getElementById('tree').scrollTop = 0")
                 return server.ask("PUT", "/v2/keys/k99", "refresh=true&ttl=300")[0] == 200  # no event
             wait_for(is_refreshed, "the key expires before it is refreshed")
-            page.wait("parseInt(document.querySelector('#panel .ttl')?.textContent.match(/\\d+/)) > 20")
+            page.wait("document.querySelector('#panel .ttl')?.textContent.includes('min')")
 
 
 def test_failures_are_shown():

@@ -50,15 +50,24 @@ export function duration(seconds) {
 	return count(Math.floor(seconds / unit), name);
 }
 
+/* In the two largest units, such as "23 h 59 min". parseTime reads this back. */
+export function timeText(seconds) {
+	const parts = [[seconds / 86400, 'd'], [seconds / 3600 % 24, 'h'], [seconds / 60 % 60, 'min'], [seconds % 60, 's']];
+	const first = parts.findIndex(([n]) => n >= 1);
+	return parts.slice(first, first + 2).filter(([n]) => n >= 1).map(([n, unit]) => `${Math.floor(n)} ${unit}`).join(' ') || '0 s';
+}
+
 export const WAITING = 'Waiting for the cluster…';
 const UNCERTAIN = 'The outcome is unknown: the change may still happen. Check before you try again.';
 const RESPONSE_MS = 30000;
 const SLOW_LINK_BYTES_PER_MS = 16;
 
-/* A dialog that stays until RUN succeeds (true), or the user cancels. It shows errors of RUN. */
+const drawCommand = words => el('code.command', ...words.flatMap((word, i) => [i > 0 && ' ', el('span', word)]));
+
+/* A dialog that stays until RUN succeeds (true), or the user cancels. It shows errors of RUN. Without BUTTON, it only informs. */
 export async function ask(text, button, run, ...fields) {
 	const error = el('p.error', {role: 'alert'});
-	const cancel = el('button.cancel', {type: 'button', onclick: () => dialog.close()}, 'Cancel');
+	const cancel = el('button.cancel', {type: 'button', onclick: () => dialog.close()}, button ? 'Cancel' : 'Close');
 	const form = el('form', el('p', text), ...fields, error, el('div.line', button, cancel));
 	const dialog = el('dialog', {ariaLabel: text}, form);
 	let isDone = false;
@@ -71,6 +80,7 @@ export async function ask(text, button, run, ...fields) {
 			dialog.close();
 		} catch (e) {
 			Object.assign(error, {className: 'error', textContent: e.message});
+			if (e.command) error.append(drawCommand(e.command));
 			if (!dialog.open) dialog.showModal();
 		}
 	};
@@ -106,7 +116,9 @@ export function actionButton(kind, text, act) {
 
 /* For a button that has no place for an error. OUTCOME says what has not happened, such as "Not deleted." */
 export const withRetry = (outcome, act) => act().catch(async error => {
-	if (await ask(`${outcome} ${error.message}`, el('button.main', 'Try again'), () => {})) await withRetry(outcome, act);
+	const text = `${outcome} ${error.message}`;
+	if (error.command) await ask(text, null, null, el('p', drawCommand(error.command))); // another try would be refused too
+	else if (await ask(text, el('button.main', 'Try again'), () => {})) await withRetry(outcome, act);
 });
 
 export const VALUE_LENGTH = 1e5; // of longer values, only the beginning

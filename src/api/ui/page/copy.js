@@ -3,8 +3,9 @@ import {askAndShow, el, json} from './base.js';
 import {readRules} from './history.js';
 import {parseKey, withoutInvisible} from './input.js';
 import {mayReadInside, mayWrite, mayWriteInside, readable, rights} from './rights.js';
+import {pullersWarning} from './rollout.js';
 import {isWithin, receive} from './tree.js';
-import {MEMBER_TOO_OLD, command, isBinary, readSize, readWholeTree} from './whole_tree.js';
+import {MEMBER_TOO_OLD, isBinary, needsCommand, readSize, readWholeTree} from './whole_tree.js';
 
 const OPERATIONS_MAX = 4096;
 const BODY_BYTES_MAX = 10 << 20;
@@ -33,11 +34,11 @@ async function readSource(node, sameCommand) {
 	for (const {key, nodes, expiration} of tree.nodes) {
 		if (isBinary(key)) throw new Error(`${key} has a binary name, which would be damaged.`);
 		if (nodes?.length && expiration) {
-			throw new Error(`${key} has both a TTL and keys. To remove the TTL, run:${command('updatedir', key)}`);
+			throw needsCommand(`${key} has both a TTL and keys. To remove the TTL, run:`, ['updatedir', key]);
 		}
 	}
 	const binary = tree.nodes.find(({value}) => isBinary(value));
-	if (binary) throw new Error(`${binary.key} has a binary value. Run:${sameCommand}`);
+	if (binary) throw needsCommand(`${binary.key} has a binary value. Run:`, sameCommand);
 	return tree;
 }
 
@@ -72,7 +73,7 @@ async function send(transaction) {
 
 async function copy({words, moves}, node, typed) {
 	const source = node.key, target = await parseTarget(typed, source);
-	const {nodes, index} = await readSource(node, command(...words, source, target));
+	const {nodes, index} = await readSource(node, [...words, source, target]);
 	const then = setOperations(nodes, source, target);
 	if (moves) then.push({action: 'delete', key: source, ...node.isDir && {recursive: true}});
 	const transaction = {if: [{key: target, treeIndex: 0}, {key: source, treeIndex: index}], then};
@@ -93,7 +94,7 @@ function askForTarget(action, node) {
 	const name = el('input', {value: node.key, spellcheck: false});
 	name.setSelectionRange(node.key.length - node.name.length, node.key.length);
 	askAndShow(`${action.verb} ${node.key}`, el('button.main', action.verb),
-		() => copy(action, node, name.value), el('label', 'New name', name));
+		() => copy(action, node, name.value), action.moves && pullersWarning(node.key), el('label', 'New name', name));
 }
 
 /* A transaction names a directory without its slash, which needs a permission of its own. */

@@ -1,17 +1,14 @@
 /* The editor of a value. Save never overwrites a change by somebody else. */
-import {VALUE_LENGTH, WAITING, address, el, json, markLineEnd} from './base.js';
+import {VALUE_LENGTH, WAITING, address, el, json, markLineEnd, timeText} from './base.js';
 import {confirmed, writeIfUnchanged} from './consent.js';
 import {isSaveKey} from './gestures.js';
 import {differences} from './history.js';
 import {parsePath, parseTtl} from './input.js';
-import {jsonWarning} from './json_text.js';
+import {formatJson, jsonWarning} from './json_text.js';
 import {pullersSection} from './rollout.js';
 import {whileLocked} from './running.js';
-import {handleTab, withLineNumbers} from './text_area.js';
+import {handleTab, replaceText, withLineNumbers} from './text_area.js';
 import {find, readFacts, receive, secondsLeft} from './tree.js';
-
-const SAVED = 'Saved. Esc closes the editor.';
-const CHANGED = 'Changed since you saved.';
 
 /* A text area turns every line end into LF. That can be undone only if all were CRLF. */
 const hasOnlyCrlf = value => value.includes('\r\n') && !/\r(?!\n)|(?<!\r)\n/.test(value);
@@ -33,6 +30,7 @@ export function newEditor(key, seen, close) {
 	const ttl = el('input.time', {placeholder: 'never', title: 'Seconds, or a time such as 5m, 24h or 90d'});
 	const notice = el('p.ttl', {role: 'alert'}), offer = el('div.line.offer');
 	const diff = el('div.effect', {tabIndex: 0}), theirs = el('pre', {tabIndex: 0});
+	const format = el('button.format', {title: 'Indent this JSON', onclick: () => replaceText(text, formatJson(text.value))}, 'Format');
 	/* No button is next to the text in the order of Tab, because a space would press it. */
 	const element = el('div.editor', {tabIndex: -1},
 		el('h1', isNew ? 'New key' : key), isNew ? name : pullersSection(key, true),
@@ -40,22 +38,26 @@ export function newEditor(key, seen, close) {
 		el('div.sides', el('h2', 'On the server'), theirs, el('h2', 'Yours'), withLineNumbers(text)),
 		el('div.line', el('label', 'Expires in', ttl),
 			el('button.main', {title: 'Ctrl+Enter, or Ctrl+S to go on editing', onclick: () => save(seen)}, 'Save'),
-			el('button.cancel', {title: 'Esc', onclick: cancel}, 'Cancel'),
+			el('button.cancel', {title: 'Esc', onclick: cancel}, 'Cancel'), format,
 			el('span.hint.shortcuts', 'Tab indents, and Shift+Tab leaves the text.')));
 	const typedValue = () => text.value.replaceAll('\n', lineEnd);
+	const offerFormat = () => { format.hidden = text.value.length > VALUE_LENGTH || formatJson(text.value) === text.value; };
 	let hasChanged = false;
 	let keepsTtl = !isNew; // otherwise Save writes what the field says
 	let conflict = null; // has the server's value as `now`
+	let saved = null; // the node that Ctrl+S wrote, while the notice tells of it
 	let sent = []; // after a lost response, our own value on the server is no conflict
 
 	if (text.value.includes('\n')) text.setSelectionRange(0, 0); // a file opens at its top
 	if (node?.expires) showTtl(secondsLeft(node) || 1);
+	offerFormat();
 	handleTab(text, ttl);
 	ttl.oninput = () => { keepsTtl = false; };
 	name.oninput = () => startFrom(null);
 	element.oninput = () => {
 		hasChanged = true;
-		if (notice.textContent === SAVED) notice.textContent = CHANGED;
+		offerFormat();
+		if (saved) showSaved();
 		if (conflict) drawDiff();
 	};
 	element.onkeydown = event => {
@@ -67,22 +69,29 @@ export function newEditor(key, seen, close) {
 	};
 
 	function showTtl(seconds) {
-		if (keepsTtl) ttl.value = seconds ? `${seconds}s` : '';
+		if (keepsTtl) ttl.value = seconds ? timeText(seconds) : '';
 	}
 
 	function startFrom(value) {
 		seen = value;
-		conflict = null;
+		conflict = saved = null;
 		sent = [];
 		notice.textContent = '';
 		element.classList.remove('conflict');
 	}
 
+	/* It names the expiry, because a stray digit in that field would let the key vanish. */
+	function showSaved() {
+		const expiry = saved.ttl ? ` The key expires in ${timeText(saved.ttl)}.` : '';
+		notice.textContent = hasChanged ? `Changed since you saved.${expiry}` : `Saved.${expiry} Esc closes the editor.`;
+	}
+
 	/* People type on after Ctrl+S, and outside the editor, their keys would be shortcuts. */
-	function goOnEditing(value, saved) {
-		startFrom({value: value.slice(0, VALUE_LENGTH), index: saved.modifiedIndex});
+	function goOnEditing(value, written) {
+		startFrom({value: value.slice(0, VALUE_LENGTH), index: written.modifiedIndex});
 		hasChanged = value !== typedValue();
-		notice.textContent = hasChanged ? CHANGED : SAVED;
+		saved = written;
+		showSaved();
 	}
 
 	async function cancel() {
@@ -93,6 +102,7 @@ export function newEditor(key, seen, close) {
 	async function save(replaced, staysOpen) {
 		const value = typedValue(), warning = replaced && jsonWarning(replaced.value, text.value);
 		if (warning && !await confirmed(warning, 'Save anyway')) return;
+		saved = null;
 		notice.textContent = WAITING;
 		try {
 			const event = await whileLocked(element, () => write(replaced, value), staysOpen && text);

@@ -5,7 +5,7 @@ import {parseKey} from './input.js';
 import {jsonWarning} from './json_text.js';
 import {mayReadInside, mayWrite, mayWriteInside} from './rights.js';
 import {readFacts} from './tree.js';
-import {command, isBinary, readSize, readWholeTree} from './whole_tree.js';
+import {isBinary, needsCommand, readSize, readWholeTree} from './whole_tree.js';
 
 const FILE_BYTES_MAX = 10 << 20;
 const LISTING_BYTES_MAX = 160 << 20; // that copse import reads
@@ -18,7 +18,7 @@ async function valueFile(node) {
 
 /* A recursive listing, which copse import reads. */
 async function directoryFile(dir) {
-	const refusal = reason => new Error(`${reason}. Run:${command('export', '--hidden', dir.key)}`);
+	const refusal = reason => needsCommand(`${reason}. Run:`, ['export', '--hidden', dir.key]);
 	const checkSize = bytes => {
 		if (bytes > LISTING_BYTES_MAX) throw refusal(`${dir.key} is too large`);
 	};

@@ -1,8 +1,8 @@
 /* Typed times and names are understood, or refused with an error for the user. */
 import {find, readFacts} from './tree.js';
 
-const UNIT_SECONDS = {ms: 0.001, s: 1, m: 60, h: 3600, d: 86400, w: 604800};
-const TERM = /(\d+\.?\d*|\.\d+) *(ms|[smhdw]) */gy;
+const UNIT_SECONDS = {ms: 0.001, s: 1, m: 60, min: 60, h: 3600, d: 86400, w: 604800};
+const TERM = /(\d+\.?\d*|\.\d+) *(ms|min|[smhdw]) */gy;
 const INVISIBLE = /[\u00ad\u200b\u200e\u200f\u2060\ufeff]/g; // not the joiners, which emoji and some scripts need
 const SECONDS_MAX = 100 * 365 * 86400;
 

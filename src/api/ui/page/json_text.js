@@ -37,3 +37,6 @@ export function indentJson(text) {
 	}
 	return result;
 }
+
+/* As indentJson, but what is around the document stays, such as a byte order mark and the last line end. */
+export const formatJson = text => text.replace(/\S.*\S/s, indentJson);

@@ -7,7 +7,7 @@ import {downloadButton, uploadButton} from './files.js';
 import {historySection} from './history.js';
 import {indentJson} from './json_text.js';
 import {mayWrite, mayWriteInside, readable, rights, roots} from './rights.js';
-import {pullersSection, rolloutSection} from './rollout.js';
+import {pullersSection, pullersWarning, rolloutSection} from './rollout.js';
 import {markPlace} from './running.js';
 import {parentOf, readFacts, receive, timeLeft, top, withSlash} from './tree.js';
 import {valuesSection} from './values.js';
@@ -15,7 +15,7 @@ import {valuesSection} from './values.js';
 const SHORTCUTS = '↑ and ↓ move, → and ← open and close, / filters, and 1 to 4 change the screen.';
 const WRITE_SHORTCUTS = ' Enter edits, Delete deletes, and n creates a key.';
 
-export const expiry = node => (node?.expires ? el('span.ttl', ` · expires in ${timeLeft(node)}`) : '');
+export const expiry = node => (node?.expires ? el('span.ttl', `expires in ${timeLeft(node)}`) : '');
 
 /* navigator.clipboard does not exist over plain http. */
 function copy(text, button) {
@@ -32,7 +32,7 @@ async function remove(key, query) {
 }
 
 const deleteValue = ({key}, seen) => ask(`Delete ${key}?`, el('button.danger', 'Delete'),
-	() => writeIfUnchanged(key, [seen], condition => remove(key, condition)));
+	() => writeIfUnchanged(key, [seen], condition => remove(key, condition)), pullersWarning(key));
 
 /* Not by a transaction, in which somebody who may write only the content cannot name DIR. */
 async function deleteDirectory(dir) {
@@ -45,7 +45,7 @@ async function deleteDirectory(dir) {
 		if (name && name.value.trim() !== dir.name.trim()) throw new Error(`This is not ${dir.name}.`);
 		await checkDirectory(seen);
 		await remove(withSlash(dir), {recursive: true});
-	}, name && el('label', `Type ${dir.name} to confirm.`, name));
+	}, pullersWarning(dir.key), name && el('label', `Type ${dir.name} to confirm.`, name));
 }
 
 function deleteButton(node, seen) {
@@ -53,17 +53,21 @@ function deleteButton(node, seen) {
 	return may(node.key) && actionButton('danger', 'Delete', () => withRetry('Not deleted.', () => act(node, seen)));
 }
 
+/* The actions come first, so that nothing below moves them. */
+const heading = (title, ...actions) => el('div.heading', el('h1', title), el('div.line', ...actions));
+
 async function describeValue(node, edit) {
 	const seen = node.value === undefined ? await readValue(node.key) ?? {value: ''}
 		: {value: node.value, whole: true, index: node.modified, size: new Blob([node.value]).size};
 	const {value, whole, index, size = 0} = seen, isText = whole && isEditable(value);
-	return [el('h1', node.key),
+	const actions = [isText && mayWrite(node.key) && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
+		isText && el('button', {onclick: event => copy(value, event.target)}, 'Copy'),
+		downloadButton(node), uploadButton(node.key, seen), ...copyButtons(node), deleteButton(node, seen)];
+	return [heading(node.key, ...actions),
 		el('p.hint', `created at index ${node.created} · modified at index ${index} · ${count(size, 'byte')}`, expiry(node)),
 		el('pre.value', {tabIndex: 0}, ...whole ? markLineEnd(indentJson(value), isLineWithEnd(value)) : [value]),
 		el('p.hint', !whole ? 'Only the beginning is shown. Download the value to see all of it.' : !isText && 'This is binary or has mixed line ends. Editing would damage it.'),
-		el('div.line', isText && mayWrite(node.key) && el('button.main.edit', {onclick: () => edit(node.key, seen)}, 'Edit'),
-			isText && el('button', {onclick: event => copy(value, event.target)}, 'Copy'),
-			downloadButton(node), uploadButton(node.key, seen), ...copyButtons(node), deleteButton(node, seen)), pullersSection(node.key)];
+		pullersSection(node.key)];
 }
 
 async function describeNode(key, node, edit) {
@@ -73,14 +77,13 @@ async function describeNode(key, node, edit) {
 			el('pre', `curl ${new URL('../v2/keys/hello', location)} -X PUT -d value=world`), uploadButton('/')];
 	}
 	if (node === top) {
-		return [el('h1', 'Keys'),
-			el('p.hint', 'Choose a key to see its value. ', el('span.shortcuts', SHORTCUTS, rights.write.length > 0 && WRITE_SHORTCUTS)),
-			el('div.line', downloadButton(top), uploadButton('/'))];
+		return [heading('Keys', downloadButton(top), uploadButton('/')),
+			el('p.hint', 'Choose a key to see its value. ', el('span.shortcuts', SHORTCUTS, rights.write.length > 0 && WRITE_SHORTCUTS))];
 	}
 	if (!node || node.removed) return [el('h1', key), el('p.hint', 'There is no such key any more.')];
 	if (!node.isDir) return describeValue(node, edit);
-	return [el('h1', withSlash(node)), el('p.hint', count((await readFacts(key))?.count ?? 0, 'key'), expiry(node)),
-		el('div.line', downloadButton(node), uploadButton(withSlash(node)), ...copyButtons(node), deleteButton(node)),
+	return [heading(withSlash(node), downloadButton(node), uploadButton(withSlash(node)), ...copyButtons(node), deleteButton(node)),
+		el('p.hint', count((await readFacts(key))?.count ?? 0, 'key'), expiry(node)),
 		pullersSection(key), rolloutSection(node), valuesSection(node)];
 }
 

@@ -28,9 +28,30 @@ export const rolloutSection = dir => refreshedSection(async () => {
 }, rows => rows.length > 0 && [el('h2', `Rollout: ${rows.filter(row => row.state === 'current').length} of ${rows.length} current`),
 	...drawTable(rows, REPORTS_SHOWN, dir.key)]);
 
-/* Empty unless a machine pulls KEY, or a part of it. IS_BRIEF leaves out the table. */
-export const pullersSection = (key, isBrief) => refreshedSection(async () => {
+let lastPullers = {};
+
+/* The machines that pull KEY, or a part of it. */
+async function readPullers(key) {
 	const pulls = report => report && inputsOf(report).some(input => isWithin(key, input.key) || isWithin(input.key, key));
-	return rowsOf(mayHaveReports() && await readMachines(directory, pulls) || []);
-}, rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)),
-	...isBrief ? [] : drawTable(rows, PULLERS_SHOWN, directory)]);
+	const rows = rowsOf(mayHaveReports() && await readMachines(directory, pulls) || []);
+	lastPullers = {key, rows};
+	return rows;
+}
+
+/* Empty unless a machine pulls KEY. IS_BRIEF leaves out the table. */
+export const pullersSection = (key, isBrief) => refreshedSection(() => readPullers(key),
+	rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)),
+		...isBrief ? [] : drawTable(rows, PULLERS_SHOWN, directory)]);
+
+/* For a dialog that takes KEY away. The panel has usually read the machines, so the text is there before the user can confirm. */
+export function pullersWarning(key) {
+	const warning = el('p.ttl', {role: 'status'});
+	const draw = rows => {
+		const names = rows.slice(0, PULLERS_SHOWN).map(row => row.name).join(', ');
+		const rest = rows.length > PULLERS_SHOWN ? ` and ${rows.length - PULLERS_SHOWN} more` : '';
+		if (rows.length > 0) warning.textContent = `This is pulled by ${count(rows.length, 'machine')}: ${names}${rest}.`;
+	};
+	if (lastPullers.key === key) draw(lastPullers.rows);
+	else readPullers(key).then(draw, () => {}); // as in the panel, reports that cannot be read are left out
+	return warning;
+}

@@ -1,4 +1,4 @@
-/* The editor's text area: line numbers and the Tab key. */
+/* The editor's text area: line numbers, the Tab key, and changes that can be undone. */
 import {el} from './base.js';
 
 /* Chromium makes an undoable insertion line by line, which takes seconds for 500 lines. */
@@ -26,17 +26,30 @@ const indentOf = value => (value.includes('\t') ? '\t' : /^ {2,4}/m.exec(value)?
 /* Unlike an assignment, this can be undone with Ctrl+Z. */
 const insert = part => document.execCommand('insertText', false, part);
 
+function replaceSelection(text, part) {
+	if (part.split('\n').length <= UNDOABLE_LINES_MAX) {
+		insert(part);
+	} else {
+		text.setRangeText(part);
+		text.dispatchEvent(new Event('input', {bubbles: true}));
+	}
+}
+
+/* Replaces all, and shows the top. */
+export function replaceText(text, value) {
+	text.focus();
+	text.select();
+	replaceSelection(text, value);
+	text.setSelectionRange(0, 0);
+	text.scrollTo(0, 0);
+}
+
 function indentSelection(text) {
 	const {value, selectionStart, selectionEnd} = text;
 	const start = value.slice(0, selectionStart).lastIndexOf('\n') + 1;
 	const indented = value.slice(start, selectionEnd).replace(/^(?=.)/gm, indentOf(value));
 	text.selectionStart = start;
-	if (indented.split('\n').length <= UNDOABLE_LINES_MAX) {
-		insert(indented);
-	} else {
-		text.setRangeText(indented);
-		text.dispatchEvent(new Event('input', {bubbles: true}));
-	}
+	replaceSelection(text, indented);
 	text.setSelectionRange(start, start + indented.length);
 }
 

@@ -1,5 +1,5 @@
 /* Directories are read when they are opened; a stream of events keeps them current. */
-import {VALUE_LENGTH, address, duration, ifMissing, json, parseResponse, partsOf, pause, readText, readValue, request} from './base.js';
+import {VALUE_LENGTH, address, ifMissing, json, parseResponse, partsOf, pause, readText, readValue, request, timeText} from './base.js';
 import {readRights, readable, rights, roots} from './rights.js';
 
 const PAGE_KEYS = 500; // at first; next pages are longer
@@ -34,8 +34,7 @@ const sortable = name => name.replace(/[\ud800-\udfff]/g, '\uffff$&');
 const isBeyond = (dir, name) => dir.end && sortable(name) > sortable(dir.end);
 
 export const secondsLeft = node => Math.max(Math.ceil((node.expires - performance.now()) / 1000), 0);
-/* The report of a pull has ten years. */
-export const timeLeft = node => (secondsLeft(node) < 2 * 86400 ? `${secondsLeft(node)} s` : duration(secondsLeft(node)));
+export const timeLeft = node => timeText(secondsLeft(node));
 const expiryOf = ({ttl}) => (ttl === undefined ? 0 : performance.now() + ttl * 1000);
 
 const keptValue = value => (value?.length > VALUE_LENGTH || value?.includes('\ufffd') ? undefined : value);

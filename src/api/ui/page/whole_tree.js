@@ -11,11 +11,11 @@ function shellWord(word) {
 	return /^[\w/.:@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }
 
-/* A command for the shell, on a line of its own, that reaches this server as this user. */
-export function command(...words) {
+/* An error for what only the command line can do. Its `command` is a list of words for the shell, and reaches this server as this user. */
+export function needsCommand(message, words) {
 	const server = new URL('..', location).href.slice(0, -1);
 	const login = session.user ? ['-u', session.user] : [];
-	return `\ncopse ${['--endpoints', server, ...login, ...words].map(shellWord).join(' ')}`;
+	return Object.assign(new Error(message), {command: ['copse', '--endpoints', server, ...login, ...words].map(shellWord)});
 }
 
 export const isBinary = text => text?.includes('\ufffd');
