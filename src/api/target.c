@@ -108,7 +108,8 @@ void target_redirect(const struct target *t, enum v2_method method, struct api_r
 {
     if (must_refuse(t, method)) {
         api_fixed(reply, 400, API_TYPE_TEXT,
-                  SPAN("nothing was changed: remove the extra \"/\" or \".\" from the path\n"));
+                  SPAN("nothing was changed, because the path has an extra \"/\" or \".\". Check "
+                       "whether a variable in it is empty\n"));
         return;
     }
     add_header(&reply->location, buf_as_span(&t->location));

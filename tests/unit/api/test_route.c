@@ -8,7 +8,9 @@
 #define NOT_FOUND "404 page not found\n"
 #define WRONG     "Method Not Allowed\n"
 #define KEYS      "HEAD,GET,PUT,POST,DELETE"
-#define UNCLEAN "nothing was changed: remove the extra \"/\" or \".\" from the path\n"
+#define UNCLEAN                                                                                    \
+    "nothing was changed, because the path has an extra \"/\" or \".\". Check whether a variable " \
+    "in it is empty\n"
 #define AGAIN                                                                                      \
     "nothing was written: remove the extra \"/\" or \".\" from the path, or follow this redirect\n"
 #define PAGE(url) "<a href=\"" url "\">Moved Permanently</a>.\n\n"
