@@ -441,6 +441,14 @@ def export(site):
 
 
 @column
+def du(site):
+    site.start()
+    for name in "first", "second":
+        site.m.put("/app/%s/key" % name)
+        assert "/app/" + name in site.ctl("du", "/app")
+
+
+@column
 def backup(site):
     site.start()
     for mode in site.each_mode():
