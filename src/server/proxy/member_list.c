@@ -139,9 +139,8 @@ static bool named_urls_lead_to(const struct member_list *l, uint64_t cluster_id)
 }
 
 /* Returns an answer of the cluster that most peers have named, or NULL. `votes` is their number. In
- * a tie the larger cluster wins, because a reinstalled host is alone. A cluster that would replace
- * ours counts only if a named URL leads to it. But such a URL has no vote, because its host may
- * have left the cluster long ago. */
+ * a tie the larger cluster wins, because a reinstalled host is alone. The named URLs have no vote,
+ * because their hosts may have left the cluster long ago. */
 static const struct asking *find_most_named(const struct member_list *l, unsigned *votes)
 {
     const struct asking *best = NULL, *end = l->asked + l->peers->n;
@@ -150,7 +149,7 @@ static const struct asking *find_most_named(const struct member_list *l, unsigne
     for (const struct asking *a = l->asked; a < end; a++) {
         unsigned n = 0;
 
-        if (a->roster == NULL || (l->was_gone && !named_urls_lead_to(l, a->cluster_id)))
+        if (a->roster == NULL)
             continue;
         for (const struct asking *b = l->asked; b < end; b++)
             n += b->roster != NULL && b->cluster_id == a->cluster_id;
@@ -162,21 +161,13 @@ static const struct asking *find_most_named(const struct member_list *l, unsigne
     return best;
 }
 
-static const struct asking *find_answering_peer(const struct member_list *l)
-{
-    for (unsigned i = 0; i < l->peers->n; i++)
-        if (l->asked[i].roster != NULL)
-            return &l->asked[i];
-    return NULL;
-}
-
 static void refuse_cluster(struct member_list *l, const struct asking *a)
 {
     if (!l->cluster.has_refused_other)
         log_warn("proxy.cluster_refused", LOG_S("url", a->url), LOG_X("cluster", a->cluster_id),
                  LOG_S("reason", "no URL in --initial-cluster or --join leads to this cluster"),
                  LOG_S("do", "if you have restored your cluster there, add this URL to that flag, "
-                             "and restart the proxy"));
+                             "and restart the proxy. It then changes after 30 s"));
     l->cluster.has_refused_other = true;
 }
 
@@ -192,15 +183,14 @@ static void choose_cluster(struct member_list *l)
     followed_cluster_miss(&l->cluster, clock_mono_ms());
 
     bool is_gone = l->was_gone && followed_cluster_is_gone(&l->cluster, clock_mono_ms());
-    const struct asking *other = find_answering_peer(l);
 
-    if (best != NULL && (is_first || is_gone)) {
+    if (best != NULL && (is_first || (is_gone && named_urls_lead_to(l, best->cluster_id)))) {
         take_roster(l, best);
         return;
     }
-    if (other != NULL && is_gone)
-        refuse_cluster(l, other);
-    round_end(l, other != NULL);
+    if (best != NULL && is_gone)
+        refuse_cluster(l, best);
+    round_end(l, best != NULL);
 }
 
 static void on_done(struct call *c)

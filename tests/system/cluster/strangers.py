@@ -123,6 +123,23 @@ def test_a_proxy_changes_only_to_a_cluster_that_a_named_url_leads_to():
         assert stays.log().count("proxy.cluster_refused") == 1 and "proxy.new_cluster" not in stays.log()
 
 
+def test_a_proxy_does_not_prefer_a_reinstalled_host_to_the_majority():
+    """The only named URL leads to a host that is alone now. The two others have been restored with a new id."""
+    with Cluster(3) as g, Proxy(of=g.all[:1]) as proxy:
+        proxy.knows(g.all)
+        lone, *restored = g.all
+        for m in g.all:
+            m.kill()
+            shutil.rmtree(m.data)
+        lone.launch("%s=%s" % (lone.name, lone.peer))
+        for m in restored:
+            m.launch(",".join("%s=%s" % (r.name, r.peer) for r in restored))
+        for m in g.all:
+            m.wait_healthy()
+        wait_for(lambda: "proxy.cluster_refused" in proxy.log() or "proxy.new_cluster" in proxy.log(), "the proxy does not decide")
+        assert "proxy.new_cluster" not in proxy.log()
+
+
 def test_a_cluster_without_a_leader_is_not_gone():
     with three_members() as g, Proxy(of=g.all) as proxy:
         m, down, stranger = g.all
@@ -190,4 +207,4 @@ def test_a_stranger_that_does_not_refuse_is_not_believed():
 
 
 if __name__ == "__main__":
-    sys.exit(run(jobs=4))
+    sys.exit(run(jobs=5))
