@@ -80,7 +80,7 @@ static void refuse_cluster(struct client *c, const struct endpoint *from)
     if (!c->cluster.has_refused_other)
         fprintf(stderr,
                 "Warning: the cluster %" PRIx64 " has not answered for %d s. %s belongs to another "
-                "cluster, which is not used while none of the given endpoints leads to it. If you "
+                "cluster. That is not used, because no given endpoint leads to it. If you "
                 "have restored your cluster there, restart this command with that address in "
                 "--endpoints.\n",
                 c->cluster.id, FOLLOWED_CLUSTER_GONE_S, from->text);
