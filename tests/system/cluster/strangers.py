@@ -125,7 +125,7 @@ def test_a_proxy_changes_only_to_a_cluster_that_a_named_url_leads_to():
 
 def test_a_proxy_does_not_prefer_a_reinstalled_host_to_the_majority():
     """The only named URL leads to a host that is alone now. The two others have been restored with a new id."""
-    with Cluster(3) as g, Proxy(of=g.all[:1]) as proxy:
+    with three_members() as g, Proxy(of=g.all[:1]) as proxy:
         proxy.knows(g.all)
         lone, *restored = g.all
         for m in g.all:

@@ -206,11 +206,11 @@ def test_another_cluster_takes_the_advertised_address_during_an_outage(_, world)
     for name in COMMANDS.keys() - {"watch", "holder"}:
         command = world.commands[name]
         wait_for(lambda command=command: "has not answered for" in command.text(), name + " does not warn", pause_s=1)
-        assert advertised.url + " belongs to another cluster, which is not used" in command.text(), name
+        assert advertised.url + " belongs to another cluster. That is not used" in command.text(), name
     server.start("--advertise-client-urls", server.url)
     world.check(server)
     assert [name for name, command in world.commands.items() if world.shows(name, "FOREIGN") or "Switching" in command.text()] == []
-    assert [name for name, command in world.commands.items() if command.text().count("which is not used") > 1] == []
+    assert [name for name, command in world.commands.items() if command.text().count("That is not used") > 1] == []
     assert other.put("/next") == index + 1
 
 
