@@ -153,7 +153,7 @@ enum exit_status status_run(struct session *s, const struct opts *o)
     if (waits)
         status_wait(s, (uint64_t)opts_int(o, "wait"), without, &r, &obstacle);
     else
-        status_fetch(s, &r);
+        status_fetch(s, NULL, &r);
 
     result = json_is_true(json_object_get(r.status, "healthy")) ? EXIT_FINE : EXIT_UNHEALTHY;
     if (r.status == NULL)

@@ -505,10 +505,19 @@ static bool advertises(const json_t *member, const struct endpoint *given)
 
 /* The members cannot see this fault, because they call each other at their peer URLs. An endpoint
  * that nobody advertises may be a closed tunnel, or that of a removed member. A member that is not
- * up is reported as a problem already. */
-static void warn_of_refusal(json_t *status, const struct endpoint *given, struct span refusal)
+ * up is reported as a problem already. One slow attempt must not hide the fault, so a refusal
+ * counts until the endpoint responds. */
+static void warn_of_refusal(json_t *status, const struct endpoint *given, struct response *r,
+                            json_t *refusals)
 {
     const json_t *members = json_object_get(status, "members");
+
+    if (r->http_status != 0)
+        (void)json_object_del(refusals, given->text);
+    else if (r->refusal.len == 0)
+        buf_span(&r->refusal, node_text(refusals, given->text));
+
+    struct span refusal = buf_as_span(&r->refusal);
 
     if (refusal.len == 0 || strcmp(given->text, LEGACY_ENDPOINT) == 0)
         return;
@@ -518,6 +527,7 @@ static void warn_of_refusal(json_t *status, const struct endpoint *given, struct
 
         if (!span_eq(node_text(member, "state"), SPAN("up")) || !advertises(member, given))
             continue;
+        set_text(refusals, given->text, refusal);
         buf_span(&message, node_text(member, "name"));
         buf_printf(&message, " is up, but cannot be used at %s: ", given->text);
         buf_span(&message, refusal);
@@ -527,7 +537,7 @@ static void warn_of_refusal(json_t *status, const struct endpoint *given, struct
     }
 }
 
-void status_fetch(struct session *s, struct status_result *out)
+void status_fetch(struct session *s, json_t *refusals, struct status_result *out)
 {
     size_t count = s->client.endpoints.count;
     struct response *responses = mem_zalloc((count + ADVERTISED_MAX) * sizeof(*responses));
@@ -551,7 +561,7 @@ void status_fetch(struct session *s, struct status_result *out)
     for (size_t i = 0; best != NULL && i < count; i++)
         is_well &= join(best, &responses[i], responses);
     for (size_t i = 0; i < s->client.endpoints.count; i++)
-        warn_of_refusal(status, &s->client.endpoints.items[i], buf_as_span(&responses[i].refusal));
+        warn_of_refusal(status, &s->client.endpoints.items[i], &responses[i], refusals);
     if (!is_well && is_healthy(status)) {
         struct buf verdict = {0};
 

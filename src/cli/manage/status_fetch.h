@@ -21,5 +21,7 @@ struct status_result {
     bool is_misdirected; /* an endpoint or a TLS option is wrong, so a retry would not help */
 };
 
-void status_fetch(struct session *s, struct status_result *out);
+/* A caller that asks repeatedly passes the same object as `refusals`, which remembers the unusable
+ * endpoints. Others pass NULL. */
+void status_fetch(struct session *s, json_t *refusals, struct status_result *out);
 void status_result_fini(struct status_result *result);

@@ -181,9 +181,10 @@ void status_wait(struct session *s, uint64_t wait_ns, const char *without,
     struct goal goal = {0};
     struct backoff backoff = {0};
     struct buf shown = {0};
+    json_t *refusals = json_object();
 
     for (unsigned misdirected = 0;;) {
-        status_fetch(s, out);
+        status_fetch(s, refusals, out);
         find_obstacle(&s->client, out, without, obstacle);
         misdirected = out->is_misdirected ? misdirected + 1 : 0;
 
@@ -211,5 +212,6 @@ void status_wait(struct session *s, uint64_t wait_ns, const char *without,
         status_result_fini(out);
         buf_clear(obstacle);
     }
+    json_decref(refusals);
     buf_fini(&shown);
 }

@@ -151,6 +151,20 @@ def test_a_member_must_be_usable_at_its_given_endpoint():
                 assert wait([server, Client(url)], "--without", "m1")[0] == 0
 
 
+def test_a_refusal_counts_until_the_endpoint_responds():
+    def answer(request):
+        if member.accepted == 2:
+            request.rfile.read()  # silent, until the client gives up
+        elif member.accepted > 2:
+            request.reply(200, json.dumps(status), ("Content-Type", "application/json"))
+
+    with Mock(answer) as member:
+        status = status_of(odd={"clientURLs": [member.url]})
+        with sends(status) as server:
+            code, text = copse("--no-sync", "--endpoints", server.url + "," + member.url, "status", "--wait", str(PATIENCE_S))
+            assert code == 0 and "Warning" not in text and member.accepted > 2
+
+
 def test_other_endpoints_that_fail_are_no_obstacle():
     closed, removed = Client(free_url()), Client(free_url())
     with sends(status_of(odd={"clientURLs": [closed.url]})) as tunnel:
