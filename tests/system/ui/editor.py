@@ -206,7 +206,7 @@ def test_format_changes_only_white_space():
             page.click("button.format")
             page.press("s", CTRL)
             assert settle(page).startswith("Saved.") and server.get("/k") == indented.replace("\n", "\r\n")
-            for text, is_offered in ('{"a":1,}', False), ("a: [1,2]", False), (long, True):
+            for text, is_offered in ('{"a":1,}', False), ("a: [1,2]", False), ("[" + "1," * 25000 + "1]", False), (long, True):
                 retype(page, "textarea", text)
                 assert ("Format" in page.run(OFFERS)) == is_offered, text
             page.click("button.format")
@@ -308,6 +308,15 @@ def test_a_history_needs_a_unit_and_does_not_nest():
             page.wait_text("copse history --off for /app/db, which deletes")
             assert "Keep" not in page.run(OFFERS)
             look_at(page, "nested")
+
+
+def test_a_directory_at_the_lower_edge_shows_a_child():
+    with Member() as server:
+        writes = [{"action": "set", "key": "/d%02d/k" % n, "value": ""} for n in range(80)]
+        assert server.ask("POST", "/v2/txn", {"then": writes}).status == 200
+        with Tab(server, "#/d60") as page:
+            bottom = "document.getElementById('%s')?.getBoundingClientRect().bottom"
+            page.wait("%s <= %s + 1" % (bottom % "row/d60/k", bottom % "tree"))
 
 
 if __name__ == "__main__":

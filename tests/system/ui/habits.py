@@ -252,7 +252,12 @@ def typing_while_saving(p):
     p.page.wait_text("Discard your changes?")
     p.page.press("Escape")
     p.page.wait("!document.querySelector('dialog')")
-    p.press_enter()
+    p.page.run("net.stop = 'response'")
+    p.page.press("s", CTRL)
+    p.page.wait("net.held.length")
+    p.page.press("2")
+    p.page.press("Enter", CTRL)  # this save waits for the running one
+    p.keys[key] += "2"
     assert p.check() is None
 
 

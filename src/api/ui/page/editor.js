@@ -41,11 +41,11 @@ export function newEditor(key, seen, close) {
 			el('button.cancel', {title: 'Esc', onclick: cancel}, 'Cancel'), format,
 			el('span.hint.shortcuts', 'Tab indents, and Shift+Tab leaves the text.')));
 	const typedValue = () => text.value.replaceAll('\n', lineEnd);
-	const offerFormat = () => { format.hidden = text.value.length > VALUE_LENGTH || formatJson(text.value) === text.value; };
 	let hasChanged = false;
 	let keepsTtl = !isNew; // otherwise Save writes what the field says
 	let conflict = null; // has the server's value as `now`
 	let saved = null; // the node that Ctrl+S wrote, while the notice tells of it
+	let nextSaveKey = null; // pressed while Ctrl+S was still saving
 	let sent = []; // after a lost response, our own value on the server is no conflict
 
 	if (text.value.includes('\n')) text.setSelectionRange(0, 0); // a file opens at its top
@@ -63,10 +63,16 @@ export function newEditor(key, seen, close) {
 	element.onkeydown = event => {
 		if (event.key !== 'Escape' && !isSaveKey(event)) return;
 		event.preventDefault(); // the key would also answer the dialog that opens
-		if (element.ariaBusy) return;
-		if (event.key === 'Escape') cancel();
+		if (element.ariaBusy) nextSaveKey = isSaveKey(event) ? event.key : null;
+		else if (event.key === 'Escape') cancel();
 		else save(seen, event.key !== 'Enter');
 	};
+
+	/* The page could no longer edit a value that Format has made too long. */
+	function offerFormat() {
+		const formatted = text.value.length > VALUE_LENGTH ? text.value : formatJson(text.value);
+		format.hidden = formatted === text.value || new Blob([formatted.replaceAll('\n', lineEnd)]).size > VALUE_LENGTH;
+	}
 
 	function showTtl(seconds) {
 		if (keepsTtl) ttl.value = seconds ? timeText(seconds) : '';
@@ -92,6 +98,7 @@ export function newEditor(key, seen, close) {
 		hasChanged = value !== typedValue();
 		saved = written;
 		showSaved();
+		if (nextSaveKey && hasChanged) save(seen, nextSaveKey !== 'Enter');
 	}
 
 	async function cancel() {
@@ -100,6 +107,7 @@ export function newEditor(key, seen, close) {
 
 	/* REPLACED is the value that the user means to replace. If the editor stays open, the text stays writable. */
 	async function save(replaced, staysOpen) {
+		nextSaveKey = null;
 		const value = typedValue(), warning = replaced && jsonWarning(replaced.value, text.value);
 		if (warning && !await confirmed(warning, 'Save anyway')) return;
 		saved = null;

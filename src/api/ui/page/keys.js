@@ -48,8 +48,8 @@ export async function showKey(newKey) {
 	key = newKey;
 	if (key === NEW && !editors.has(NEW)) edit((near.isDir ? withSlash(near) : near.key).replace(/[^/]*$/, ''));
 	drawTree();
-	const y = chosenIndex() * ROW_HEIGHT;
-	if (y >= 0) tree.scrollTop = Math.min(Math.max(tree.scrollTop, y + ROW_HEIGHT - tree.clientHeight), y);
+	const y = chosenIndex() * ROW_HEIGHT, rowsInSight = find(key)?.isDir ? 2 : 1; // a directory would look empty in the last row
+	if (y >= 0) tree.scrollTop = Math.min(Math.max(tree.scrollTop, y + rowsInSight * ROW_HEIGHT - tree.clientHeight), y);
 	editors.get(key)?.field.focus(); // after another screen, it is not drawn again
 	await drawPanel();
 }
