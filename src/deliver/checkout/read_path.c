@@ -193,10 +193,10 @@ static void warn_of_editor_files(const struct reader *r)
     buf_lit(out, " has editors' backups or swap files, which pull --template would deliver "
                  "unrendered: ");
     first_names_write(&r->editor_names, out);
-    buf_lit(out, "; delete them");
+    buf_lit(out, "; delete them and push with --delete");
     if (r->source->selection != READ_PATH_TRACKED)
-        buf_lit(out, ", or add --git if git does not track them");
-    buf_lit(out, ", and push with --delete, which removes all keys that the source lacks\n");
+        buf_lit(out, ", or push with --git --delete if git does not track them");
+    buf_lit(out, "; --delete removes all keys that the source lacks\n");
 }
 
 /* ---- directories ---- */

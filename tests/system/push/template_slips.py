@@ -14,8 +14,8 @@ from system.rollout.machines import on_a_terminal
 OF_WORDS = ("Warning: %s: a template gets a string, not a boolean, for %s; "
             "write false or true if the template tests the value, or put the word in quotes if it prints it")
 OF_FILES = ("Warning: . has editors' backups or swap files, which pull --template would deliver unrendered: %s; "
-            "delete them%s, and push with --delete, which removes all keys that the source lacks")
-OR_GIT = ", or add --git if git does not track them"
+            "delete them and push with --delete%s; --delete removes all keys that the source lacks")
+OR_GIT = ", or push with --git --delete if git does not track them"
 
 
 class Source:
