@@ -228,7 +228,14 @@ def test_the_actions_stay_in_one_place():
                 page.wait("document.querySelector('#panel h1')?.textContent === %r" % key)
                 places.append(box_of(page, "button.danger"))
             assert places[0] == places[1] and places[0]["right"] <= width
-        assert places[0]["top"] == box_of(page, "#panel h1")["top"]
+        title = box_of(page, "#panel h1")
+        assert places[0]["top"] == title["top"]
+        long = "/production/eu-west-1/payments/database/connection.yaml"
+        put(server, long, "1")
+        go(page, long)
+        page.wait("document.querySelector('#panel h1')?.textContent === %r" % long)
+        look_at(page, "long-title")
+        assert box_of(page, "button.danger") == places[0] and box_of(page, "#panel h1")["height"] == title["height"]
 
 
 def test_rename_and_delete_name_the_machines_that_pull():
