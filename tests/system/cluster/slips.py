@@ -215,7 +215,8 @@ def test_a_member_that_goes_away_is_in_the_log_as_unreachable():
 
 
 def test_each_event_that_a_message_names_is_logged_by_default():
-    """An event whose level is chosen at run time needs a case above."""
+    """An event whose level or name is chosen at run time needs a case: those of peers are above, and the tests of certificates have
+    tls.doubtful."""
     top = pathlib.Path(os.environ["TOP_SRCDIR"])
     source = "".join(path.read_text(encoding="utf-8") for pattern in ("*.[ch]", "*.js") for path in top.glob("src/**/" + pattern))
     messages = [text for text in re.findall(r'"((?:[^"\\\n]|\\.)*)"', source) if " " in text]
@@ -226,7 +227,7 @@ def test_each_event_that_a_message_names_is_logged_by_default():
     named = {name for text in messages for name in re.findall(r"(?<![\w/.-])%s\b" % event, text)
              if name.partition(".")[0] in groups and not name.endswith(".md")}
     assert {"tls.refused", "snapshot.taken"} <= named, named
-    assert named - shown == {"peer.refused", "peer.unreachable"}, named - shown
+    assert named - shown == {"peer.refused", "peer.unreachable", "tls.doubtful"}, named - shown
     assert not named & set(re.findall(r'\blog_debug\(\s*"(%s)"' % event, source))
 
 
