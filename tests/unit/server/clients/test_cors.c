@@ -102,7 +102,7 @@ TEST(headers, .times = CP_COUNT(answers))
                           listed ? "POST, GET, OPTIONS, PUT, DELETE" : NULL);
         ck_assert_pstr_eq(answer_header(&a, "Access-Control-Allow-Headers"),
                           listed ? "accept, content-type, authorization" : NULL);
-        ck_assert_ptr_null(answer_header(&a, "Vary"));
+        ck_assert_pstr_eq(answer_header(&a, "Vary"), "Origin");
         buf_fini(&text);
         answer_fini(&a);
         close(fd);
