@@ -251,7 +251,7 @@ def test_the_client_waits_for_a_member_that_has_not_caught_up():
         clients = [stack.enter_context(Background(alone.ctl_words("--debug", "watch", "-r", *how, "/a"))) for how in ([], ["--forever"])]
         for client in clients:
             client.says(WARNING)
-            client.says("wait=true\n")
+            client.says("wait=true&etag=")
         g.start(*g.all[:2])
         wait_for(lambda: alone.watchers() >= len(clients), "the watches do not begin")
         alone.insist("/a", "new")

@@ -28,7 +28,7 @@ def test_reads_have_a_quorum(m):
         assert "quorum=true" in m.ctl("--debug", command, "/read").stderr
         assert "quorum=false" in m.ctl("--debug", command, "--quorum=false", "/read").stderr
         assert "quorum=false" in etcdctl(m, "--debug", command, "/read").stderr
-        assert "quorum=true&recursive=false&sorted=false\n" in m.ctl("--debug", command, "--consistent", "/read").stderr
+        assert "quorum=true&recursive=false&sorted=false&etag=" in m.ctl("--debug", command, "--consistent", "/read").stderr
 
 
 def test_setdir_updates_a_ttl(m):
