@@ -77,7 +77,7 @@ def test_sends_no_password():
         assert alive(endpoints=url, COPSE_USERNAME="root:secret").returncode == 0
         done = alive("-u", "root:secret", endpoints=url)
         assert (done.returncode, done.stderr) == (0, "Warning: alive does not use --username.\n"), done
-        assert [(path, headers["Authorization"]) for path, headers in requests] == [("/livez", None)] * 3
+        assert [(path.partition("?")[0], headers["Authorization"]) for path, headers in requests] == [("/livez", None)] * 3
 
 
 def test_only_alive_trusts_any_certificate():
