@@ -6,10 +6,6 @@
 
 #include <jansson.h>
 
-/* The kind of a warning that only the client can give: a member is up, but refuses or resets the
- * connection, or fails TLS, at an endpoint that was given and that the member advertises. */
-#define STATUS_UNUSABLE_ENDPOINT "unusable_endpoint"
-
 struct status_result {
     /* Of the member that knows most. Its problems include what only other endpoints report, and
      * where they contradict it. An endpoint that does not respond is no problem by itself. */

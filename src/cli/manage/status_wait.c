@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/num.h"
+#include "cli/manage/status_join.h"
 #include "client/common/backoff.h"
 #include "client/common/preview.h"
 #include "client/common/reply.h"
