@@ -134,6 +134,7 @@ static void judge(struct canary *c, uint64_t now_ms)
 /* A machine that has lost time waiting for its lock is no evidence against the change. */
 static void run_out_of_time(struct canary *c)
 {
+    const char *option = c->end_ms == c->settings.limit_ms ? "--total-timeout" : "--wait";
     bool is_evidence = false, is_blocked = false;
 
     for (size_t i = 0; i < c->chosen_count; i++) {
@@ -148,8 +149,8 @@ static void run_out_of_time(struct canary *c)
     }
     if (is_blocked)
         buf_lit(&c->warnings, REPORT_LOCK_HINT ".\n");
-    buf_lit(canary_give_up(c, is_evidence ? EXIT_COMMAND : EXIT_UNHEALTHY),
-            "the trial has not passed within the time of --wait");
+    buf_printf(canary_give_up(c, is_evidence ? EXIT_COMMAND : EXIT_UNHEALTHY),
+               "the trial has not passed within the time of %s", option);
 }
 
 /* ---- reports ---- */

@@ -62,7 +62,7 @@ TEST(total_timeout_limits_all_waves)
     EXPECT(EXIT_COMMAND,
            "trying on a\na passed\ntrying on b\nb has not passed\n"
            "a is not back yet; it goes back by itself\nb is not back yet; it goes back by itself\n"
-           "the trial has not passed within the time of --wait",
+           "the trial has not passed within the time of --total-timeout",
            HOST("a"), HOST("b"));
 }
 
