@@ -214,6 +214,26 @@ def test_another_cluster_takes_the_advertised_address_during_an_outage(_, world)
     assert other.put("/next") == index + 1
 
 
+def test_a_push_does_not_follow_an_advertised_address_to_another_cluster(_, world):
+    """Its trial keeps it running during the outage. It gives up at about the time when its own cluster counts as gone."""
+    (server, advertised), other = behind_relay(world), world.enter_context(Member())
+    named = world.enter_context(Relay(server.address))
+    server.put("/k", "BEFORE")
+    index = other.put("/k", "FOREIGN")
+    world.client("--endpoints", server.url, "pull", "--watch", "--report", "/status/web", "--command-timeout", "1h",
+                 "--reload", "grep -q BEFORE plain || sleep 3600", "/k", "plain")
+    assert world.client("--endpoints", server.url, "rollout", "--wait", "1h").ended() == 0
+    (world.home / "source").write_text("AFTER")
+    push = world.client("--endpoints", named.url, "--total-timeout", "1h", "push", "--canary", "1", "--wait", "1h", "source", "/k")
+    wait_for(lambda: world.shows("pull", "AFTER"), "the trial")
+    server.stop()
+    advertised.target = other.address
+    assert push.ended() == 2
+    assert advertised.url + " belongs to another cluster" in push.text()
+    assert "Switching" not in push.text()
+    assert other.put("/next") == index + 1
+
+
 def test_a_gateway_that_hides_the_id_leads_to_a_new_cluster(_, world):
     server, other = world.enter_context(Member()), world.enter_context(Member())
     gateway = world.enter_context(Relay(server.address, lambda data: data.replace(b"X-Etcd-Cluster-Id", b"X-Hidden")))
