@@ -374,11 +374,20 @@ int plan_renewal(struct plan *plan, bool sets_hosts, struct err *e)
     for (size_t i = 0; i < c->after.n && rc == 0; i++)
         rc = certify_member(plan, &c->after.members[i], e);
     steps_write(&plan->steps, c, plan->folder.path);
-    buf_printf(&plan->steps, "%s lasts %" PRId64 " more days.\n",
-               a->is_foreign ? "The CA in ca.pem is your own, so init does not renew it. It"
-                             : "Give clients the new ca.pem, but keep any other CAs in their "
-                               "files.\nThe CA certificate that it replaces",
-               a->days_left > 0 ? a->days_left : 0);
+
+    int64_t days_left = a->days_left > 0 ? a->days_left : 0;
+
+    if (a->is_foreign)
+        buf_printf(&plan->steps,
+                   "The CA in ca.pem is your own, so init does not renew it. It lasts %" PRId64
+                   " more days.\n",
+                   days_left);
+    else
+        buf_printf(&plan->steps,
+                   "Give clients the new ca.pem, as \"Renew certificates\" in security.md shows.\n"
+                   "The CA certificate that it replaces lasts %" PRId64
+                   " more days. Clients that have missed an earlier --renew may fail sooner.\n",
+                   days_left);
     return rc;
 }
 

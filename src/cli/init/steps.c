@@ -435,8 +435,8 @@ static void change_members(const struct steps *s)
     for (size_t i = c->first_joining; i < c->after.n; i++)
         join(s, &c->after.members[i]);
     if (c->kind != CHANGE_ADD)
-        buf_lit(s->out, "\nIf the backup timer ran on a host that is gone, set it up again, as "
-                        "backup.md describes.\n");
+        buf_lit(s->out, "\nIf the backup timer ran on a host that has left the cluster or was "
+                        "reinstalled, set it up again, as backup.md describes.\n");
     update_endpoints(s);
 }
 
@@ -515,8 +515,9 @@ static void renew_member(const struct steps *s, const struct planned_member *m)
             "for i in $(seq 30); do sleep 1; journalctl -u copse --since \"@$(stat -c %Y "
             "/etc/copse/cert.pem)\" | grep -E \"tls.(reloaded|doubtful)\" && exit; done; "
             "exit 1");
-    buf_lit(s->out, "\nCheck that clients accept the certificate. Write http if the client port "
-                    "has no TLS:\n\n");
+    buf_lit(s->out,
+            "\nCheck that clients accept the certificate. Write http if the client port "
+            "has no TLS.\nAdd --cert-file and --key-file if it demands a client certificate:\n\n");
     ask(s, m);
     buf_lit(s->out, " --ca-file ");
     settings_path(s->out, s->dir, "", "ca.pem status | grep 'members up'\n");

@@ -187,6 +187,8 @@ def test_each_warning_stands_at_its_step(top):
             ("--move m2=10.0.0.5", "admit more clients", "grep -vxF"),
             ("--move m2=10.0.0.5", "Start m2 at its new address. If you use copse.socket", "systemctl enable"),
             ("--move m1=10.0.0.5", "takes no writes", "member update"),
+            ("--move m2=10.0.0.5", "timer ran on a host that has left", "https://10.0.0.1:2379,"),
+            ("--renew", "Add --cert-file and --key-file", "status | grep"),
             ("--renew", "would refuse everyone who relies on them", "grep -c BEGIN")):
         step = re.search(re.escape(warning) + r".*?\n  ([^\n]*)", printed[change], re.S)
         assert step and next_command in step[1], (warning, printed[change])
@@ -243,7 +245,7 @@ def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
         if copy and page in PAGES:
             assert "cp -p --backup=numbered $f $f.old" in commands_of(steps)[:copy.start()], name
             checked.append(name)
-    assert {"give-settings", "client-tls", "change-ca"} <= set(checked), checked
+    assert {"give-settings", "client-tls", "change-ca", "renew-clients"} <= set(checked), checked
 
 
 if __name__ == "__main__":

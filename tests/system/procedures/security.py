@@ -151,6 +151,15 @@ def check_that_members_serve_their_files(site, before):
         assert served == sh("openssl x509 -in %s/%s/cert.pem" % (certificates_of(site), member.name)) and served not in before, member
 
 
+def renew_clients(site):
+    before = on(MACHINE, "cat /etc/copse/ca.pem")
+    with Steps(site, "renew-clients") as steps:
+        steps.cast(texts={"prod": certificates_of(site)})
+        steps.type()
+    assert on(MACHINE, "cat /etc/copse/ca.pem.old") == before
+    assert on(MACHINE, "cat /etc/copse/ca.pem") == sh("cat %s/ca.pem" % certificates_of(site))
+
+
 @procedure("renew-certificates", when=has_certificates)
 def renew_certificates(site, steps):
     before = list(map(served_certificate, site.members))
@@ -159,7 +168,8 @@ def renew_certificates(site, steps):
         if not has_tls(site.members[0].client_url):
             printed.replace("https:", "http:")
         printed.type()
-        sh("scp %s/ca.pem %s:/etc/copse/" % (certificates_of(site), MACHINE))
+        if has_tls(site.members[0].client_url):
+            renew_clients(site)
     check_that_members_serve_their_files(site, before)
 
 
@@ -168,7 +178,7 @@ def renew_own_certificates(site, steps):
     """init plays the operator's own CA."""
     before = list(map(served_certificate, site.members))
     sh("copse init %s --renew" % certificates_of(site))
-    steps.cast(texts={"scp ": "scp %s/" % certificates_of(site)})
+    steps.cast(texts={words: words + certificates_of(site) + "/" for words in ("scp ", "--ca-file ")})
     with clients_keep_running(site):
         one_at_a_time(site, steps, *steps.repeated())
     check_that_members_serve_their_files(site, before)
