@@ -14,7 +14,8 @@ from lib.harness import Skipped
 # The oldest first. Three commits call themselves 0.1.0; they know the cluster levels 1, 2 and 4.
 RELEASES = {"0.1a": "5a1ec76", "0.1b": "54470cf", "0.1c": "ee633a2", "1.0.0": "6890be6", "1.1.0": "ab427a2", "1.2.0": "6389a3c",
             "1.3.0": "85ec416", "1.4.0": "24bab8a", "1.5.0": "5902537", "1.6.0": "e865eda", "1.7.0": "a626f61",
-            "1.8.0": "352154f", "1.9.0": "1b2e080", "1.10.0": "b8aba37", "1.11.0": "3ac4fa3", "1.12.0": "a5f49d2"}
+            "1.8.0": "352154f", "1.9.0": "1b2e080", "1.10.0": "b8aba37", "1.11.0": "3ac4fa3", "1.12.0": "a5f49d2",
+            "1.13.0": "bff7980"}
 NEWEST = list(RELEASES)[-1]
 
 SOURCES = """set -e
