@@ -82,6 +82,9 @@ def run(unit, pid_file=None):
 
 def start(unit):
     os.dup2(os.open(STATE + unit + ".messages", os.O_WRONLY | os.O_CREAT | os.O_APPEND), 2)
+    for paths in settings_of(unit).get("BindPaths", []):
+        script = 'mount --rbind %s && exec "$@"' % paths.replace(":", " ")
+        os.execvp("unshare", ["unshare", "-m", "sh", "-c", script, "-", sys.executable, "-S", "-I", __file__, "run", unit])
     run(unit)
 
 
