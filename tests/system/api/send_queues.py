@@ -4,6 +4,7 @@
 import contextlib
 import os
 import pathlib
+import re
 import sys
 import tempfile
 
@@ -19,6 +20,10 @@ def queued_bytes(member):
     """What the kernel has yet to deliver, for each connection of a client."""
     rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()]
     return [int(row[4].partition(":")[0], 16) for row in rows if row[1].endswith(":%04X" % member.port) and row[3] == "01"]
+
+
+def counted_bytes(member):
+    return int(re.search(r"^copse_send_queues_bytes (\d+)", member.ask("GET", "/metrics").text, re.M)[1])
 
 
 @contextlib.contextmanager
@@ -46,6 +51,38 @@ def test_a_small_limit_on_a_large_host_leaves_the_queues_large():
             raise Skipped("this host has less than 1 GiB")
         with Member("--max-memory", "64M", prefix=container_of(1024 * MIB, directory)) as m, paused_watchers(m):
             wait_for(lambda: sum(queued_bytes(m)) > 20 * MIB, "the queues stay small")
+
+
+def test_idle_watches_leave_the_room_to_a_paused_watcher():
+    with tempfile.TemporaryDirectory() as directory, Member(prefix=container_of(256 * MIB, directory)) as m, contextlib.ExitStack() as stack:
+        for key in ["/idle"] * 500 + ["/big"]:
+            read_until(stack.enter_context(open_watch(m, key, receive_bytes=4096)), b"\r\n\r\n")
+        m.put("/big", "x" * VALUE_BYTES)
+        wait_for(lambda: max(queued_bytes(m)) > VALUE_BYTES / 2, "the queue stays small")
+
+
+def test_the_count_returns_to_zero():
+    """Each way in which a queue ends must give its room back, or all later queues would stay small."""
+    def read(client):
+        read_until(client, b'END"')
+
+    def hang_up(client):
+        client.close()
+
+    def stay(_):
+        """The server closes the connection after lingering."""
+
+    with Member() as m:
+        index = m.put("/big", "x" * (VALUE_BYTES // 2) + "END")
+        stream, last = "wait=true&stream=true&waitIndex=%d" % index, "Connection: close\r\n"
+        for query, headers, end in (stream, "", read), (stream, "", hang_up), ("", "", read), ("", last, hang_up), ("", last, stay):
+            with open_watch(m, "/big", query, headers, receive_bytes=4096) as client:
+                if headers:  # lingering may be over before we look at the count
+                    read_until(client, b"xxx")
+                else:
+                    wait_for(lambda: counted_bytes(m) > 0, "the queue is not counted")
+                end(client)
+                wait_for(lambda: counted_bytes(m) == 0, "the count stays after " + end.__name__)
 
 
 if __name__ == "__main__":
