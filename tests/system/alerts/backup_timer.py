@@ -49,13 +49,15 @@ def test_thursdays_backup_is_still_there_on_monday():
         assert sorted(kept) == [name + ".jsonl" for name in ("22", "23", "Fri", "Mon", "Thu", "latest")], sorted(kept)
         assert "Thursday 23:00" in kept["Thu.jsonl"] and kept["23.jsonl"] == kept["Fri.jsonl"]
         assert back_up("Thursday 22:00", free_url()) != 0 and files() == kept
-        for name, failure in ("cp", 'echo half >"$2"; exit 1'), ("sync", 'test -d "$1"'):
+        for name, failure in ("cp", 'echo half >"$2"; exit 1'), ("sync", 'test -d "$2"'):
             stand_in(name, failure)
             assert back_up("Thursday 22:00") != 0 and files().keys() == kept.keys(), name
             assert files()["22.jsonl"] == kept["22.jsonl"] and files()["Thu.jsonl"] == kept["Thu.jsonl"], name
             (top / name).unlink()
-        stand_in("sync", 'test ! -d "$1"')
+        stand_in("sync", 'test ! -d "$2"')
         assert back_up("Thursday 22:00") != 0, "the failed sync of the directory is ignored"
+        stand_in("sync", 'test "$1" = -d')
+        assert back_up("Thursday 22:00") == 0, "without -d, the sync of the Rust coreutils reports no error"
 
 
 def test_each_file_is_synced_before_it_gets_its_name_and_the_directory_at_the_end():
