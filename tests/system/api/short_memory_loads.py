@@ -201,10 +201,11 @@ def stalled_bodies(name, sent_bytes):
 
 
 async def give_up(site, key, patience_s):
-    """Hangs up on a large write if no response comes in time, and then writes a small value. Returns whether that is acknowledged."""
+    """Hangs up on a large write if no response comes in time, and then writes a small value. Returns whether that is acknowledged.
+    The small write may overtake the large one, so the large one is conditional, as doc/limits.md advises."""
     connection = site.connect()
     with contextlib.suppress(OSError, asyncio.TimeoutError):
-        await asyncio.wait_for(connection.send(*put(key, 200 * KB)), 1)
+        await asyncio.wait_for(connection.send(*put(key + "?prevExist=false", 200 * KB)), 1)
         await asyncio.wait_for(connection.read_head(), patience_s)
     connection.close()
     return site.count("newer write", await site.connect().ask(put(key, 1)))
