@@ -10,6 +10,7 @@ import tempfile
 
 from lib.harness import PATIENCE_S, Skipped, run
 from lib.own_network import own_network
+from lib.probes import needs_mounts
 
 TESTS = pathlib.Path(os.environ["TOP_SRCDIR"], "tests")
 BOOTED_BY = pathlib.Path("/run/systemd/container")
@@ -38,7 +39,9 @@ def test_another_container_is_refused_too():
 
 if __name__ == "__main__":
     with tempfile.TemporaryDirectory() as scratch:
-        if not own_network(scratch) or subprocess.call(["mount", "-n", "-t", "tmpfs", "tmpfs", "/run"]) != 0:
+        if not own_network(scratch):
             raise Skipped("no namespaces can be made here")
+        needs_mounts(["unshare", "-m"])
+        subprocess.run(["mount", "-n", "-t", "tmpfs", "tmpfs", "/run"], check=True)
         BOOTED_BY.parent.mkdir()
         sys.exit(run())

@@ -15,6 +15,7 @@ from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, needs, run
 from lib.member import Member
 from lib.own_network import own_network
+from lib.probes import needs_links
 
 HOST = "10.0.0.1"
 COLUMNS = {
@@ -116,13 +117,14 @@ def two_hosts():
     with tempfile.TemporaryDirectory() as top:
         if not own_network(top):
             raise Skipped("no network of its own")
+        needs_links()
         subprocess.run([os.environ["TOP_SRCDIR"] + "/tools/dev-certs", top + "/certs", HOST], check=True, capture_output=True)
         with subprocess.Popen(["unshare", "-n", "sh", "-c", "echo; read -r _"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
             stranger = "nsenter -t %d -n" % holder.pid
-            if not holder.stdout.readline() or subprocess.run(
-                    f"""ip link add here type veth peer name there netns {holder.pid}; ip addr add {HOST}/24 dev here; ip link set here up
-                    {stranger} ip addr add 10.0.0.9/24 dev there; {stranger} ip link set there up""", shell=True, check=False).returncode:
-                raise Skipped("no second network namespace")
+            assert holder.stdout.readline(), "unshare fails"
+            subprocess.run(f"""set -e
+                ip link add here type veth peer name there netns {holder.pid}; ip addr add {HOST}/24 dev here; ip link set here up
+                {stranger} ip addr add 10.0.0.9/24 dev there; {stranger} ip link set there up""", shell=True, check=True)
             yield Site(top + "/certs", stranger.split())
 
 

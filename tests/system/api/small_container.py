@@ -1,8 +1,7 @@
 """Makes a server believe that it runs in a container with little memory."""
 import pathlib
-import subprocess
 
-from lib.harness import Skipped
+from lib.probes import needs_mounts
 
 
 def container_of(limit_bytes, directory):
@@ -12,6 +11,5 @@ def container_of(limit_bytes, directory):
         path.parent.mkdir(exist_ok=True)
         path.write_text("%d\n" % limit_bytes, encoding="ascii")
     prefix = ("unshare", "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /sys/fs/cgroup && exec "$@"', directory)
-    if subprocess.run(prefix + ("true",), capture_output=True, check=False).returncode != 0:
-        raise Skipped("no mount namespace in which to fake a cgroup")
+    needs_mounts()
     return prefix

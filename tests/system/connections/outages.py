@@ -3,19 +3,18 @@
 """Connections that go silent, members that freeze, and URLs that cannot be reached."""
 import os
 import pathlib
-import shutil
 import socket
-import subprocess
 import sys
 import tempfile
 
 from lib.background import Background
 from lib.cluster import Cluster
-from lib.harness import Skipped, run, wait_for
+from lib.harness import run, wait_for
 from lib.member import PATIENT, copse, environment, free_url
 from lib.mock import Mock
 from lib.plain_program import plain_program
 from lib.ports import refusing_port
+from lib.probes import needs_tracing
 from lib.relay import Relay
 from system.pull.machine import Machine, content
 
@@ -186,8 +185,7 @@ def test_busy_member_is_asked_again():
 def test_refusal_that_comes_just_before_a_write():
     """strace holds each write back, so the server's reset arrives while libcurl is about to write."""
     slowly = "strace", "-e", "trace=sendto", "-e", "inject=sendto:delay_enter=300000"
-    if not shutil.which("strace") or subprocess.run([*slowly, "true"], capture_output=True, check=False).returncode != 0:
-        raise Skipped("strace is not installed, or may not trace")
+    needs_tracing()
     with socket.create_server(("127.0.0.1", 0)) as server, tempfile.TemporaryFile() as value:
         value.write(b"v" * 8000000)
         value.seek(0)

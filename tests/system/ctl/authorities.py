@@ -8,8 +8,9 @@ import shutil
 import subprocess
 import sys
 
-from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
+from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member, environment
+from lib.probes import needs_mounts
 
 WARNING = re.compile(r".* warn tls.damaged_authority file=(\S+) .*\n")
 
@@ -42,10 +43,8 @@ def test_the_error_names_the_variables(server):
 
 def test_the_system_stays_trusted(server):
     """In a mount namespace, our authority is the system's."""
-    needs("unshare")
     prefix = ["unshare", "--mount", "sh", "-c", 'mount --bind system /etc/ssl/certs && exec "$@"', "sh"]
-    if subprocess.run([*prefix, "true"], cwd=server.dir, capture_output=True, check=False).returncode != 0:
-        raise Skipped("this user may not mount")
+    needs_mounts(prefix[:2])
     for variables in {}, {"FILE": "others"}, {"FILE": "missing"}, {"FILE": "ours/damaged"}, {"FILE": "others/ca"}, {"DIR": "others"}:
         assert error_of(server, prefix, **variables) == "", variables
     assert "unknown authority" in error_of(server, prefix, FILE="others/ca", DIR="others")

@@ -445,7 +445,7 @@ def main():
     program = os.path.abspath(args.copse)
     if not args.url and not os.access(program, os.X_OK):
         print("no server at " + args.copse)
-        return 77
+        return 1
     # Taken from the end: the cases with the longest waits first.
     cases = load(args.reference, bool(args.members))
     left = sorted((c for c in (cases if args.all else without_alike(cases)) if any(text in c["case"] for text in args.case or [""])),

@@ -51,5 +51,5 @@ class Bench:
 def main(tests=None):
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
-        return 77
+        return 1
     return run(tests, jobs=4)

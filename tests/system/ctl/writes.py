@@ -121,7 +121,7 @@ def test_long_key():
 def main():
     if not os.access(COPSE, os.X_OK):
         print("no program at " + COPSE)
-        return 77
+        return 1
     return harness.run()
 
 

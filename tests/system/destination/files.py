@@ -4,7 +4,6 @@
 import os
 import pty
 import re
-import shutil
 import struct
 import subprocess
 import sys
@@ -12,6 +11,7 @@ import sys
 from lib.background import Background
 from lib.harness import Skipped, run, wait_for
 from lib.member import environment
+from lib.probes import needs_mounts, skipped_if_refused
 from system.pull.machine import RELOAD, Machine, content
 
 ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
@@ -95,10 +95,8 @@ def test_inherited_acl_does_not_widen_a_mode():
     with Machine() as m:
         (m.home / "old").write_text("old")
         (m.home / "old").chmod(0o640)
-        try:
+        with skipped_if_refused("ACLs in the temporary directory"):
             os.setxattr(m.home, DEFAULT_ACL, acl)
-        except OSError as e:
-            raise Skipped("no ACLs in the temporary directory: %s" % e) from e
         m.store({"d": {"a": "1"}})
         m.ctl("pull", "/web/d/a", "old")
         m.ctl("pull", "/web/d/a", "ordinary")
@@ -254,8 +252,7 @@ def test_missing_shell_is_named():
         m.store("1")
         hide = 'mount -t tmpfs none "$(dirname "$(realpath /bin/sh)")" && exec "$@"'
         words = ["unshare", "-rm", "sh", "-c", hide, "sh"]
-        if not shutil.which("unshare") or subprocess.run(words, check=False).returncode != 0:
-            raise Skipped("this user cannot have a mount namespace")
+        needs_mounts()
         with Background(words + m.ctl_words("pull", "--check", "true", "/web", "dest"), cwd=m.home) as pull:
             assert pull.ended() == 6 and "check needs /bin/sh, which is missing" in pull.text()
 

@@ -8,6 +8,7 @@ import sys
 
 from lib.background import Background
 from lib.harness import Skipped, run
+from lib.probes import OWN_MOUNTS, needs_mounts, needs_overlays
 from system.pull.machine import RELOAD, Machine, content
 
 FIRST = {"same": b"1", "changed": b"2", "gone": {"d": {"a": b"3"}}, "file": b"4", "directory": {"a": b"5"}}
@@ -46,11 +47,10 @@ def changes_by_itself(mount, dest):
     """In a mount namespace, after the command `mount`."""
     with Machine() as m:
         m.store({"1": FIRST, "2": SECOND})
-        words = ["unshare", "-m" if os.geteuid() == 0 else "-rm", "sh", "-ec"]
+        words = [*OWN_MOUNTS, "sh", "-ec"]
         for name in "image/conf", "upper", "work", "root":
             (m.home / name).mkdir(parents=True)
-        if not shutil.which("unshare") or subprocess.run(words + [mount], cwd=m.home, check=False).returncode != 0:
-            raise Skipped("this user cannot run: " + mount)
+        needs_mounts(OWN_MOUNTS)
         script = """%s; d=%s
             "$@" /web/1 $d; cp -r $d first
             "$@" --check false /web/2 $d || cp -r $d refused
@@ -61,6 +61,7 @@ def changes_by_itself(mount, dest):
 
 
 def test_directory_of_an_image():
+    needs_overlays()
     changes_by_itself("mount -t overlay -o lowerdir=image,upperdir=upper,workdir=work,redirect_dir=off overlay root", "root/conf")
 
 

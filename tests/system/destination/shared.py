@@ -2,12 +2,12 @@
 # suites: address
 """`copse pull` with --state-dir and --exclude: the state is elsewhere, or the directory also holds the files of others."""
 import os
-import shutil
 import subprocess
 import sys
 
 from lib.background import Background
 from lib.harness import Skipped, needs, run, wait_for
+from lib.probes import OWN_MOUNTS, needs_mounts
 from system.pull.machine import RELOAD, REPORT, Machine, content
 from system.pull.service import SHORT, Service
 
@@ -22,9 +22,8 @@ def delivered(m):
 
 def in_own_mounts(m, script):
     """Returns the output of the script, in which "$@" is pull."""
-    words = ["unshare", "-m" if os.geteuid() == 0 else "-rm", "sh", "-ec"]
-    if not shutil.which("unshare") or subprocess.run(words + ["mount --bind . ."], cwd=m.home, check=False).returncode != 0:
-        raise Skipped("this user cannot mount")
+    words = [*OWN_MOUNTS, "sh", "-ec"]
+    needs_mounts(OWN_MOUNTS)
     with Background(words + [script, "sh", *m.ctl_words("pull")], cwd=m.home) as shell:
         assert shell.ended() == 0, shell.text()
         return shell.text()

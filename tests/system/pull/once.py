@@ -12,6 +12,7 @@ import sys
 from lib.background import Background, state_of
 from lib.harness import Skipped, run, wait_for
 from lib.member import Etcd, copse, environment
+from lib.probes import needs_mounts, skipped_if_refused
 from system.pull.machine import RELOAD, REPORT, Machine, content
 
 AWKWARD = "a b\n'\"\\ $(touch x) `touch x` $HOME é\x1b[2J"
@@ -111,10 +112,8 @@ def test_access_list_is_kept():
     acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
     with Machine() as m:
         m.dest.write_text("old")
-        try:
+        with skipped_if_refused("ACLs in the temporary directory"):
             os.setxattr(m.dest, "system.posix_acl_access", acl)
-        except OSError as e:
-            raise Skipped("no ACLs in the temporary directory: %s" % e) from e
         m.store("new")
         m.pull()
         assert content(m.dest) == b"new" and os.getxattr(m.dest, "system.posix_acl_access") == acl
@@ -217,8 +216,7 @@ def test_mount_point_and_full_disk():
         m.store({"small": "1", "large": "x" * 200000})
         m.dest.mkdir()
         mounted = ["unshare", "-rm", "sh", "-c", 'mount -t tmpfs -o size=128k none dest && eval "$0"']
-        if subprocess.run(mounted + ["true"], cwd=m.home, check=False).returncode != 0:
-            raise Skipped("this user cannot have a mount namespace")
+        needs_mounts()
         script = 'touch f; mount --bind f f; "$@" /web/small f; echo $?; "$@" /web/small dest/f; "$@" /web/large dest/f; echo $? $(cat dest/f; ls dest/.f.copse/new)'
         with Background(mounted + [script, *m.ctl_words("pull")], cwd=m.home) as shell:
             shell.says("is a mount point; pull to another path, and copy from there with --reload\n1\n")

@@ -8,8 +8,9 @@ import signal
 import subprocess
 
 from lib.background import Background
-from lib.harness import Skipped, wait_for
+from lib.harness import wait_for
 from lib.member import PATIENT, environment
+from lib.probes import needs_host_names
 from system.pull.machine import Machine, content
 from system.push.work_tree import write
 from system.templates.repository import main
@@ -74,8 +75,7 @@ def test_text_without_quotes_gets_advice(r):
 def test_host_is_the_short_name_of_the_machine(r):
     def named(name, *words):
         return ["unshare", "-ru", "sh", "-c", 'hostname "$0" && exec "$@"', name, *words]
-    if subprocess.run(["sh", "-c", shlex.join(named("a", "true"))], capture_output=True, check=False).returncode != 0:
-        raise Skipped("no namespace for a host name")
+    needs_host_names()
     wanted = store_for(r, "lb2")
     settle(r, BY_HOST)
     with Background(named("lb2.example.com", *r.member.ctl_words(*PULL, "--watch")), cwd=r.home, env=r.env) as pull:
