@@ -325,6 +325,8 @@ void client_name_refused_user(const struct client *c, const struct http_reply *r
     buf_printf(&f->lack, ": check the password of the user %s", c->user);
     if (slip != NULL)
         buf_printf(&f->lack, " (it %s)", slip);
+    else if (c->password[0] == '\0' && voice_get() == VOICE_PLAIN)
+        buf_lit(&f->lack, " (none was given; set COPSE_PASSWORD_FILE)");
 }
 
 static int take_response(struct client *c, const struct http_reply *reply, struct fail *f)

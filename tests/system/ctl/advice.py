@@ -51,6 +51,23 @@ def test_a_user_that_exists(shell):
         m.ctl("-u", AWKWARD + ":" + password, "set", KEY, "1")
 
 
+def test_the_role_of_a_removed_user(shell):
+    with Member() as m:
+        m.enable_accounts()
+        add = "user", "add", "--generate", "--read", KEY, AWKWARD
+        m.ctl(*add)
+        m.ctl("user", "remove", AWKWARD)
+        others = "a", "b", "c"
+        for user in others:
+            m.ctl("user", "add", "--generate", user)
+        for user in others:
+            m.ctl("user", "grant", "--roles", AWKWARD, user)
+            assert not commands_in(m.ctl(*add, status=1).stderr)
+            m.ctl("user", "revoke", "--roles", AWKWARD, user)
+        shell.pastes(m.ctl(*add, status=1).stderr, typed="rootpw")
+        m.ctl(*add)
+
+
 def test_open_guests(shell):
     with Member() as m:
         m.put("/k")

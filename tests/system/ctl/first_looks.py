@@ -256,7 +256,7 @@ def test_login():
             Row("-u al:bad get /d/k", 4, wrong, DENIED, on_terminal=False),
             Row("-u al:pw get /d/k", 4, right, DENIED, on_terminal=False),
             Row("user list", 1, "Insufficient credentials\nGuests may not"),
-            Row("-u al get /d/k", 4, "Password: ..." + wrong, "Password: "),
+            Row("-u al get /d/k", 4, "Password: ..." + DENIED + "No password was given", "Password: ..." + wrong),
         ], options=PATIENT)
 
 

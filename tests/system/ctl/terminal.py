@@ -60,10 +60,11 @@ def test_the_prompt_stays_out_of_the_output(m):
 
 def test_what_is_typed_is_the_password(m):
     m.secure()
-    for keys, status in ("rootpx" + ERASE + "w\n", 0), ("rootpx\n", 4), (CTRL_D, 4):
+    for keys, status, text in (("rootpx" + ERASE + "w\n", 0, "v\n"), ("rootpx\n", 4, "The password is wrong. If you have lost it"),
+                               (CTRL_D, 4, "No password was given")):
         with m.script("copse -u root get /k") as person:
             assert person.sees(PROMPT).types(keys).ended() == status and "rootp" not in person.screen
-            assert status == 0 or "The password is wrong. If you have lost it" in person.screen and "user get" not in person.screen
+            assert text in person.screen and "user get" not in person.screen
 
 
 def test_a_new_password_is_asked_for_once(m):
