@@ -57,11 +57,32 @@ def enable_authentication(site, steps):
     site.accounts = True
 
 
+@contextlib.contextmanager
+def waiting_clients_keep_running():
+    """These commands exit if their password is refused. Each prints `changed` once it gets what it waits for."""
+    commands = {"watcher": "watch --forever /written/watched", "executor": "exec-watch /written/watched -- printenv ETCD_WATCH_VALUE",
+                "getter": "get --wait 10m /written/awaited", "standby": "lock /written/lock -- echo changed"}
+    start = "systemd-run -q --collect -u {0} -p EnvironmentFile=/etc/copse/register/web.conf sh -c 'exec copse {1} >/run/{0}.out'"
+    sh("copse set /written/lock taken")
+    for name, command in commands.items():
+        on(MACHINE, start.format(name, command))
+    for name in "watcher", "executor":
+        eventually("copse set /written/watched ready && " + ssh(MACHINE, "grep ready /run/%s.out" % name))
+    yield
+    assert attempt(ssh(MACHINE, "systemctl is-active " + " ".join(commands))).stdout.split() == ["active"] * len(commands)
+    sh("copse set /written/watched changed && copse set /written/awaited changed && copse rm /written/lock")
+    for name in commands:
+        eventually(ssh(MACHINE, "grep changed /run/%s.out" % name))
+    on(MACHINE, "systemctl stop watcher executor")
+    sh("copse rm /written/watched && copse rm /written/awaited")
+
+
 @procedure("change-password", when=lambda site: site.accounts)
 def change_password(site, steps):
+    """The pauses play a slow network, so that a wrong order of the commands shows."""
     old = on(MACHINE, "cat /etc/copse/password").strip()
-    steps.cast(texts={"/app/port": "/services/web1"})
-    with clients_keep_running(site):
+    steps.cast(texts={"/app/port": "/services/web1", "&&": "&& sleep 2 &&"})
+    with clients_keep_running(site), waiting_clients_keep_running():
         steps.type()
     assert "Insufficient credentials" in attempt("COPSE_PASSWORD_FILE= copse -u web1:%s get /web" % old).stdout
 
