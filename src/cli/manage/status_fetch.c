@@ -181,8 +181,13 @@ void status_fetch(struct session *s, json_t *refusals, struct status_result *out
 
     if (best != NULL)
         status_join(best, responses, count);
-    for (size_t i = 0; i < s->client.endpoints.count; i++)
-        status_warn_of_refusal(status, &s->client.endpoints.items[i], &responses[i], refusals);
+    for (size_t i = 0; i < s->client.endpoints.count; i++) {
+        const struct endpoint *given = &s->client.endpoints.items[i];
+
+        status_warn_of_refusal(status, given, &responses[i], refusals);
+        if (session_has_named_endpoints(s) && !session_is_etcdctl(s))
+            status_warn_of_unknown_endpoint(status, given, &responses[i]);
+    }
     for (size_t i = 0; i < count; i++) {
         struct status_response *r = &responses[i];
 

@@ -71,6 +71,14 @@ static const char *given_endpoints(const struct session *s)
     return "";
 }
 
+bool session_has_named_endpoints(const struct session *s)
+{
+    const char *list = given_endpoints(s);
+
+    return list[0] != '\0' && strcmp(list, DEFAULT_ENDPOINTS) != 0 &&
+           option_or_env(s, "discovery-srv", "DISCOVERY_SRV")[0] == '\0';
+}
+
 static int read_endpoints(struct session *s, struct buf *why)
 {
     const char *list = given_endpoints(s);

@@ -51,6 +51,8 @@ void session_copy(const struct session *s, struct session *out);
  * advertised URL may be out of reach, and a name or a proxy outlives the addresses of all members.
  * After a failure the known endpoints remain, and are worth trying unless fail_is_unreached. */
 int session_find_members(struct session *s, struct fail *f) CP_MUST_CHECK;
+/* Whether the user has listed the endpoints, so that they are not the default or from the DNS. */
+bool session_has_named_endpoints(const struct session *s);
 /* Calls client_follow_members with --total-timeout. */
 bool session_follow_members(struct session *s);
 /* Opens the session for a command with exactly ARGS arguments, and starts its clock. Another number
