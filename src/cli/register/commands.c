@@ -3,7 +3,7 @@
 
 static const struct opt_def register_defs[] = {
     {.name = "health",
-     .kind = OPT_TEXT,
+     .kind = OPT_ONE_TEXT,
      .value_name = "command",
      .text = "keep the key only while this shell command succeeds; it runs once a second"},
     {.name = "host",

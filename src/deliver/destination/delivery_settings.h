@@ -7,9 +7,9 @@
 
 /* clang-format off */
 #define DELIVERY_OPTIONS                                                                           \
-    {"check", NULL, OPT_TEXT, "command",                                                           \
+    {"check", NULL, OPT_ONE_TEXT, "command",                                                       \
      "keep the old content if this fails; {} is the path of the new content", NULL},               \
-    {"reload", NULL, OPT_TEXT, "command", "run this after a change, until it succeeds", NULL},     \
+    {"reload", NULL, OPT_ONE_TEXT, "command", "run this after a change, until it succeeds", NULL}, \
     {"owner", NULL, OPT_TEXT, "user:group", "owner and group of the files", NULL},                 \
     {"mode", NULL, OPT_LIST, "[pattern=]mode",                                                     \
      "mode of the files, or of those that match: 755 for scripts, 600 for secrets", NULL},                         \

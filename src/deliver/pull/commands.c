@@ -11,7 +11,7 @@ static const struct opt_def pull_options[] = {
      "the value of {host} in that file (default: the short host name)", NULL},
     RECIPE_OPTIONS,
     DELIVERY_OPTIONS,
-    {"health", NULL, OPT_TEXT, "command",
+    {"health", NULL, OPT_ONE_TEXT, "command",
      "test the service, and restore the old files if a change makes this fail or take over 5 s",
      NULL},
     {"grace", NULL, OPT_TIME, "time", "time that the service needs to start after the reload", "0"},
@@ -46,8 +46,7 @@ const struct ctl_command pull_commands[] = {
          "Writes a value as a file, or a directory of keys as a directory, and replaces <dest> in\n"
          "   one step. With --format, --render or a template, the destination - prints the "
          "result.\n"
-         "   --watch reports an edit by hand, but keeps it until the next change. SIGHUP undoes "
-         "it.\n"
+         "   --watch reports an edit by hand, but keeps it until a change, reconnect or SIGHUP.\n"
          "   SIGHUP also reads --local-template again. If that gets only --live data, omit <key>.",
      .examples = {"pull /site/app.yaml app.yaml",
                   "pull --watch --reload 'systemctl reload app' /site/app.yaml app.yaml"},

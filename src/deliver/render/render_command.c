@@ -282,7 +282,7 @@ static const struct opt_def render_options[] = {
      NULL},
     {"exit-code", NULL, OPT_BOOL, NULL, "with --diff: exit with status 5 if they differ", NULL},
     {"explain", NULL, OPT_BOOL, NULL, "print each value with the layer that has set it", NULL},
-    {"check", NULL, OPT_TEXT, "command", "run this on the result; {} is its path", NULL},
+    {"check", NULL, OPT_ONE_TEXT, "command", "run this on the result; {} is its path", NULL},
     {"command-timeout", NULL, OPT_TIME, "time", "time limit for each command; 0 means none", "60"},
 };
 

@@ -1,0 +1,58 @@
+#include "deliver/destination/includes.h"
+
+#define SEPARATORS " \t\r\"'=;"
+
+/* Takes the next word from `rest`. Returns an empty one at the end. */
+static struct span cut_word(struct span *rest)
+{
+    struct span text = span_trim(*rest, SEPARATORS);
+    size_t bytes = 0;
+
+    while (bytes < text.len && memchr(SEPARATORS, text.ptr[bytes], strlen(SEPARATORS)) == NULL)
+        bytes++;
+    *rest = span_from(text, bytes);
+    return span_make(text.ptr, bytes);
+}
+
+/* Also true of such forms as IncludeOptional, include-toplevel: and $INCLUDE. */
+static bool is_include(struct span word)
+{
+    return !span_contains(word, SPAN("/")) &&
+           (span_contains(word, SPAN("include")) || span_contains(word, SPAN("Include")) ||
+            span_contains(word, SPAN("INCLUDE")));
+}
+
+/* `prefix` is the directory and a slash. */
+static bool line_includes(struct span line, struct span prefix, const struct spared *spared)
+{
+    struct span code = span_trim_space(span_cut(&line, '#')), previous = SPAN("");
+
+    if (span_starts(code, SPAN(";")) || !span_contains(code, prefix))
+        return false;
+    while (code.len > 0 && !span_starts(previous, SPAN("//"))) {
+        struct span word = cut_word(&code);
+
+        if (is_include(previous) && span_starts(word, prefix) &&
+            !spared_by_options(spared, span_from(word, prefix.len)))
+            return true;
+        previous = word;
+    }
+    return false;
+}
+
+const struct content *includes_find_full_path(const struct files *files, struct span directory)
+{
+    const struct content *top = files->content, *found = NULL;
+    struct buf prefix = {0};
+
+    buf_span(&prefix, span_trim_end(directory, "/"));
+    buf_char(&prefix, '/');
+    for (const struct content *node = top + 1; node < top + top->count && found == NULL; node++) {
+        for (struct span rest = node->value; rest.len > 0 && found == NULL;) {
+            if (line_includes(span_cut(&rest, '\n'), buf_as_span(&prefix), files->spared))
+                found = node;
+        }
+    }
+    buf_fini(&prefix);
+    return found;
+}

@@ -1,0 +1,10 @@
+/* Finds configuration files that include each other by their full paths, as those of nginx, BIND,
+ * Unbound and sshd do. A check of a copy of their directory would follow these paths to the old
+ * files. This is a guess from the text, which only serves for a warning. Pure. */
+#pragma once
+
+#include "deliver/files/files.h"
+
+/* Returns the first file that includes others from `directory`, or NULL. Files that the options
+ * spare do not count, because pull does not change them. */
+const struct content *includes_find_full_path(const struct files *files, struct span directory);

@@ -1,0 +1,115 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""Commands that work, but not as the user has meant. People get a warning, but jobs of cron and the name etcdctl do not."""
+import os
+import subprocess
+import sys
+import tempfile
+
+from lib.harness import PATIENCE_S, run
+from lib.member import environment
+from system.pull.machine import Machine, content
+from system.rollout.machines import on_a_terminal
+
+CHECK = "--check", "test -d {}"
+
+
+def warnings(m, *words, as_etcdctl=False, status=0):
+    """Returns the warnings that a terminal gets."""
+    program, *rest = m.ctl_words(*words)
+    ended, screen = on_a_terminal([program, *(["etcdctl"] if as_etcdctl else []), *rest], cwd=m.home)
+    assert ended == status, screen
+    return "".join(line for line in screen.splitlines(True) if line.startswith("Warning"))
+
+
+def check_that_only_people_are_warned(m, *words):
+    assert m.ctl(*words).stderr == ""
+    assert warnings(m, *words, as_etcdctl=True) == ""
+
+
+def test_an_include_by_its_full_path():
+    with Machine() as m:
+        live = os.path.realpath(m.dir) + "/live"
+        for number, line in enumerate(("events {} include %s/sites/*;", 'include "%s/zones";', 'include-toplevel: "%s/d/*.conf"',
+                                       "\ufeffInclude %s/d/*.conf\r\n", "a\n\n\t$INCLUDE\t%s/zone", "include=%s/pool")):
+            name = "abc"[number % 3]
+            m.replace({"a": "1", "b": "2", "c": "3", name: line % live})
+            assert "/web/%s includes files by their full path" % name in warnings(m, "pull", *CHECK, "/web", live), line
+        check_that_only_people_are_warned(m, "pull", *CHECK, "/web", live)
+        assert "full path" in warnings(m, "pull", *CHECK, "/web", "../live")
+        assert warnings(m, "pull", "--check", "true", "/web", live) == ""
+        with m.watch(*CHECK, dest=live) as pull:
+            pull.says("full path")
+        os.symlink(".", m.dir + "/link")
+        m.replace({"a": "include %s/link/live/b" % m.dir})
+        assert "full path" in warnings(m, "pull", "--check", "false {}", "/web", m.dir + "/link/live/", status=6)
+
+
+def test_other_full_paths_are_harmless():
+    with Machine() as m:
+        live = os.path.realpath(m.dir) + "/live"
+        lines = ("# include %s/a", "// include %s/a", " ; include=%s/a", "include a; # was %s/a", "include a; pid %s/pid;",
+                 "include /usr%s/a", "include %s-local/*", "copy /usr/include %s/a", "include %s/local.conf;", "\0%s/\0")
+        m.store({"main": "\n".join(line % live for line in lines)})
+        assert warnings(m, "pull", *CHECK, "--exclude", "local.conf", "/web", live) == ""
+
+
+def test_a_repeated_command():
+    with Machine() as m, tempfile.TemporaryFile("w+") as journal:
+        for option, *more in ["--check"], ["--health", "--bake", "100ms"], ["--reload"]:
+            m.store(option)
+            words = "pull", option, "false", option, "true", *more, "/web", "dest"
+            assert warnings(m, *words) == "Warning: only the last %s counts. To run several commands, join them with &&.\n" % option
+            check_that_only_people_are_warned(m, *words)
+        env = environment(JOURNAL_STREAM="{0.st_dev}:{0.st_ino}".format(os.fstat(journal.fileno())))
+        subprocess.run(m.ctl_words(*words), cwd=m.home, env=env, stdout=journal, stderr=journal, timeout=PATIENCE_S, check=True)
+        journal.seek(0)
+        assert "only the last --reload" in journal.read()
+        assert "last --check" in warnings(m, "render", "--check", "false {}", "--check", "true {}", "/web", "rendered")
+        assert "last --health" in warnings(m, "register", "--health", "false", "--health", "true", status=1)
+
+
+def test_a_repeated_path():
+    with Machine() as m:
+        m.ctl("role", "add", "r")
+        for command in "grant", "revoke":
+            assert warnings(m, "role", command, "--read", "--path", "/a", "--path", "/b", "r") == \
+                "Warning: only the last --path counts. Run the command once for each.\n"
+
+
+def test_an_option_may_be_overridden():
+    with Machine() as m:
+        m.store({"a": "1"})
+        assert warnings(m, "pull", "--format", "json", "--format", "env", "--check", "true", "--check", "true", "/web", "dest") == ""
+        (m.home / "pull.yaml").write_text("key: /web\ndest: other\ncheck: exit 1\n")
+        assert warnings(m, "pull", "--config-file", "pull.yaml", "--check", "true") == ""
+
+
+def test_an_env_file_in_one_variable():
+    with Machine() as m:
+        m.store({"app.env": "A=1\nB=2\n", "app.json": '{"a":"b=c"}', "stage.env": "production"})
+        assert "add --typed" in warnings(m, "run", "/web/app.env", "--", "printenv", "app_env")
+        check_that_only_people_are_warned(m, "run", "/web/app.env", "--", "true")
+        assert m.ctl("run", "--typed", "/web/app.env", "--", "printenv", "B").stdout == "2\n"
+        for words in "--typed /web/app.env", "--typed=false /web/app.env", "/web/app.json", "/web/stage.env":
+            assert warnings(m, "run", *words.split(), "--", "true") == "", words
+
+
+def test_a_new_directory_with_the_name_of_a_document():
+    with Machine() as m:
+        m.store({"port": "80"})
+        for name in "app.yaml", "app.json", "app.env":
+            assert "--format" in warnings(m, "pull", "/web", name)
+            assert content(m.home / name) == {"port": b"80"}
+        (m.home / "app.json/port").unlink()
+        (m.home / "app.json").rmdir()
+        m.store({"port": "81"})
+        for words in "/web app.yaml", "/web conf.d", "/web meant.yaml/", "/web/port port.yaml", "--format json /web app.json":
+            assert warnings(m, "pull", *words.split()) == "", words
+        assert warnings(m, "pull", "--check", "false", "/web", "refused.yaml", status=6) == ""
+        assert warnings(m, "pull", "/web", "etcdctl.yaml", as_etcdctl=True) == ""
+        assert m.ctl("pull", "/web", "cron.yaml").stderr == ""
+
+
+if __name__ == "__main__":
+    sys.exit(run(jobs=4))
