@@ -155,7 +155,7 @@ static int remove_others(struct host *h)
     fprintf(stderr, "copse: %s: starting the server once, to remove the other members\n",
             h->command);
     if (rv == 0)
-        rv = helper_run(HELPER_FORCE, NULL, &forced, &h->err);
+        rv = helper_run(HELPER_FORCE, UNIT_NO_TRIAL, &forced, &h->err);
     if (rv == 0 && forced.report.problem.code != 0)
         rv = HOST_REFUSE(h, "the server has not started: %s", forced.report.problem.text);
     if (rv == 0)

@@ -4,12 +4,12 @@
 #include "base/voice.h"
 #include "server/serve/preflight.h"
 #include "server/serve/serve.h"
+#include "service/unit_text.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 const char *const helper_job_names[HELPER_JOBS] = {"settings", "force"};
@@ -32,15 +32,12 @@ static int check_settings(int argc, char **argv, struct helper_report *report)
 {
     struct options o;
     struct err dead_listener = {.code = 0}, *e = &report->problem;
-    struct stat data;
     int rv = options_read(&o, argc, argv, e);
 
     if (rv == 0 && (o.help || o.version || o.print_config))
         rv = err_set(e, ERR_USAGE, "its flags only print a text");
-    if (rv == 0 && stat(o.data_dir, &data) == 0) {
-        report->data_device = data.st_dev;
-        report->data_inode = data.st_ino;
-    }
+    if (rv == 0)
+        report->data_dir = file_id_of(o.data_dir);
     if (rv == 0)
         rv = preflight_without_data(&o, &dead_listener, e);
     if (rv == 0)
@@ -51,7 +48,7 @@ static int check_settings(int argc, char **argv, struct helper_report *report)
 
 void helper_main(int argc, char **argv)
 {
-    struct helper_report report = {.magic = HELPER_MAGIC};
+    struct helper_report report = {.magic = HELPER_MAGIC, .settings_dir = file_id_of(SETTINGS_DIR)};
     struct buf strings = {0};
     char directory[PATH_MAX];
     const char *job = getenv(HELPER_VARIABLE);

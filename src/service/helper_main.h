@@ -3,8 +3,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-
-#include <sys/types.h>
+#include "service/file_id.h"
 
 #define HELPER_VARIABLE "COPSE_SERVICE_HELPER"
 #define HELPER_MAGIC    UINT64_C(0x636f707365686c70)
@@ -21,8 +20,7 @@ extern const char *const helper_job_names[HELPER_JOBS];
 struct helper_report {
     uint64_t magic;
     size_t argc, n_variables;
-    dev_t data_device; /* both 0 if there is no data directory */
-    ino_t data_inode;
+    struct file_id data_dir, settings_dir; /* as the service sees them */
     struct err problem; /* why the job has failed, or why the server could not start; or code 0 */
 };
 

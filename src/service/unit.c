@@ -5,6 +5,7 @@
 #include "base/num.h"
 #include "server/serve/serve.h"
 #include "service/systemctl.h"
+#include "service/unit_text.h"
 #include "storage/disk/diskio.h"
 #include "storage/disk/segment.h"
 
@@ -19,9 +20,8 @@
 #define SERVICE  "copse.service"
 #define SOCKET   "copse.socket"
 #define UNIT_DIR "/etc/systemd/system"
-#define NOTE_DIR "/etc/copse"
 /* Exists while the socket is disabled only because of us. The unit removes it at each start. */
-#define SOCKET_NOTE NOTE_DIR "/socket.stopped"
+#define SOCKET_NOTE SETTINGS_DIR "/socket.stopped"
 
 static enum unit_activity activity_of(const struct buf *shown)
 {
@@ -195,7 +195,7 @@ static int disable(const char *name, struct err *e)
 
 static int disable_socket(struct err *e)
 {
-    int rv = durable_file_make_directory(AT_FDCWD, NOTE_DIR, 0755, e);
+    int rv = durable_file_make_directory(AT_FDCWD, SETTINGS_DIR, 0755, e);
 
     if (rv == 0 || rv == -EEXIST)
         rv = durable_file_replace(AT_FDCWD, SOCKET_NOTE, SPAN(""), 0600, e);

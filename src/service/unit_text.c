@@ -69,22 +69,37 @@ static void add_value(struct buf *out, struct span value)
     }
 }
 
-static void add_setting(struct buf *out, struct span line, const char *variables)
+/* systemd reads these files itself, so the mounts of a unit do not apply to them. */
+static void add_environment_file(struct buf *out, struct span value, struct unit_trial trial)
+{
+    bool is_optional = span_starts(value, SPAN("-"));
+    struct span path = span_from(value, is_optional);
+
+    if (trial.variables != NULL && span_eq(path, SPAN(VARIABLES_FILE))) {
+        value = span_of(trial.variables);
+    } else if (trial.settings_dir != NULL && span_starts(path, SPAN(SETTINGS_DIR "/"))) {
+        buf_printf(out, "%s%s", is_optional ? "-" : "", trial.settings_dir);
+        value = span_from(path, strlen(SETTINGS_DIR));
+    }
+    add_value(out, value);
+}
+
+static void add_setting(struct buf *out, struct span line, struct unit_trial trial)
 {
     struct span key = span_trim_space(span_cut(&line, '=')), value = span_trim_space(line);
 
     if (key.len == 0 || !is_kept(key, value))
         return;
-    if (variables != NULL && span_eq(key, SPAN("EnvironmentFile")) &&
-        (span_eq(value, SPAN(VARIABLES_FILE)) || span_eq(value, SPAN("-" VARIABLES_FILE))))
-        value = span_of(variables);
     buf_span(out, key);
     buf_char(out, '=');
-    add_value(out, value);
+    if (span_eq(key, SPAN("EnvironmentFile")))
+        add_environment_file(out, value, trial);
+    else
+        add_value(out, value);
     buf_char(out, '\n');
 }
 
-void unit_text_copy(struct buf *out, struct span unit, const char *variables)
+void unit_text_copy(struct buf *out, struct span unit, struct unit_trial trial)
 {
     struct buf joined = {0};
     bool is_service = false;
@@ -97,7 +112,7 @@ void unit_text_copy(struct buf *out, struct span unit, const char *variables)
         if (span_starts(line, SPAN("[")))
             is_service = span_eq(line, SPAN("[Service]"));
         else if (is_service)
-            add_setting(out, line, variables);
+            add_setting(out, line, trial);
     }
     buf_fini(&joined);
 }

@@ -83,8 +83,11 @@ def run(unit, pid_file=None):
 def start(unit):
     os.dup2(os.open(STATE + unit + ".messages", os.O_WRONLY | os.O_CREAT | os.O_APPEND), 2)
     for paths in settings_of(unit).get("BindPaths", []):
+        # Like systemd, begin with the mounts of the machine, and not with those of the caller.
+        holder = read("%s/%s/holder" % (os.environ["LAN"], os.uname().nodename)).strip()
         script = 'mount --rbind %s && exec "$@"' % paths.replace(":", " ")
-        os.execvp("unshare", ["unshare", "-m", "sh", "-c", script, "-", sys.executable, "-S", "-I", __file__, "run", unit])
+        os.execvp("nsenter", ["nsenter", "-t", holder, "-m", "unshare", "-m", "sh", "-c", script, "-",
+                              sys.executable, "-S", "-I", __file__, "run", unit])
     run(unit)
 
 

@@ -1,0 +1,244 @@
+/* Checks the server that would start with the new files: see install_priv.h. */
+#include "service/install/install_priv.h"
+
+#include "base/listen.h"
+#include "net/tls/compare.h"
+#include "server/serve/options_table.h"
+#include "service/install/certificate.h"
+#include "service/install/identity.h"
+#include "service/peers.h"
+
+#include <unistd.h>
+
+/* ---- the new settings ---- */
+
+/* What this member's own host overrides is probably meant, unless it makes it another member. */
+static int check_overrides(struct install *in)
+{
+    struct host *next = &in->next;
+    const struct options *o = &next->options;
+    bool founds_anew = in->kind == INSTALL_FOUNDER && !in->is_this_member;
+    char room[OPTIONS_VARIABLE_BYTES];
+
+    if (strcmp(o->config_file, INSTALL_YAML_FILE) != 0) {
+        HOST_REFUSE(next, "the service would not read " INSTALL_YAML_FILE);
+        OPTIONS_BLAME(o, config_file, &next->err);
+        return host_advise(next, "See " VARIABLES_FILE " and systemctl cat copse.");
+    }
+    for (size_t row = 0; row < options_count; row++) {
+        if ((o->beaten[row] & (1U << FROM_FILE)) == 0 ||
+            (identity_part_of(row) == IDENTITY_FOUNDING && !founds_anew))
+            continue;
+
+        const char *winner = options_source_name(o, row, o->from[row], room);
+
+        if (in->is_this_member && row != OPTIONS_ROW(name) &&
+            row != OPTIONS_ROW(initial_advertise_peer_urls))
+            fprintf(stderr, "Warning: %s overrides copse.yaml.\n", winner);
+        else
+            host_advise(next, "  %s", winner);
+    }
+    if (next->advice.len == 0)
+        return 0;
+    HOST_REFUSE(next, "these settings of the host would override copse.yaml:");
+    return host_advise(next, "Delete them from " VARIABLES_FILE ", or from the unit: see systemctl "
+                             "cat copse.");
+}
+
+static int check_cluster_state(struct install *in)
+{
+    struct host *next = &in->next;
+    const struct options *o = &next->options;
+
+    if (in->kind == INSTALL_MEMBER && install_would_found(next)) {
+        HOST_REFUSE(next,
+                    "%s could found an empty cluster, because the state existing would have "
+                    "no effect in " VARIABLES_FILE,
+                    o->name);
+        return host_advise(next, "Delete initial-cluster-state from the unit: see systemctl cat "
+                                 "copse. Or does that file end in an open quote or a backslash?");
+    }
+    if (in->kind == INSTALL_MEMBER || install_would_found(next) || install_is_running(next))
+        return 0;
+    HOST_REFUSE(next,
+                "%s belongs to a cluster already, and --new-cluster is only for the first "
+                "start",
+                o->name);
+    if (o->join_peers.n > 0)
+        OPTIONS_BLAME(o, join, &next->err);
+    else
+        OPTIONS_BLAME(o, initial_cluster_state, &next->err);
+    return host_advise(next,
+                       "To bring the member back, see repair.md. For an empty cluster, follow "
+                       "\"Begin again\" in operate.md.");
+}
+
+static int try_to_listen(const char *host, const char *port, struct err *e)
+{
+    int fds[LISTEN_ADDRESSES];
+    int n = listen_open(&(struct listen_at){host, port, .flag = "listen-peer-urls"}, fds,
+                        CP_COUNT(fds), e);
+
+    for (int i = 0; i < n; i++)
+        close(fds[i]);
+    return n < 0 ? n : 0;
+}
+
+/* Behind address translation, a host does not have the address that it advertises. */
+static int check_address(struct host *next)
+{
+    const struct options *o = &next->options;
+    const struct url_list *listen = &o->listen_peer;
+    bool may_hold_port = next->unit.activity != UNIT_STOPPED;
+    struct err ignored;
+
+    for (unsigned i = 0; i < listen->n; i++) {
+        if (try_to_listen(listen->host[i], "0", &ignored) != 0)
+            return HOST_REFUSE(next,
+                               "these are the files of %s, but this host lacks its address, %s",
+                               o->name, listen->host[i]);
+        if (!may_hold_port && try_to_listen(listen->host[i], listen->port[i], &next->err) != 0)
+            return next->err.code;
+    }
+    if (try_to_listen(o->advertise_peer.host[0], "0", &ignored) != 0)
+        fprintf(stderr, "Warning: %s is not an address of this host, so it must be forwarded.\n",
+                o->advertise_peer.host[0]);
+    return 0;
+}
+
+/* ---- the new settings beside the old ones ---- */
+
+static bool changes_address(const struct install *in)
+{
+    return strcmp(in->host->options.initial_advertise_peer_urls,
+                  in->next.options.initial_advertise_peer_urls) != 0;
+}
+
+/* A member must keep its data, and a new one must not find that of another. */
+static int check_continuity(struct install *in)
+{
+    const struct host *h = in->host;
+    struct host *next = &in->next;
+
+    if (install_is_running(h) && changes_address(in))
+        return HOST_REFUSE(next, "%s still runs at its old address, %s", h->options.name,
+                           h->options.initial_advertise_peer_urls);
+    if (strcmp(h->data_dir, next->data_dir) == 0)
+        return 0;
+    if (host_read_data(next) != 0)
+        return next->err.code;
+    if (!install_has_server(h) && (in->is_this_member || !install_has_server(next)))
+        return 0;
+    HOST_REFUSE(next, "the data directory would change from %s to %s, and the %s has data",
+                h->data_dir, next->data_dir, install_has_server(h) ? "first" : "second");
+    return host_advise(next, "Correct data-dir in the copse.yaml that you send.");
+}
+
+static bool is_meant_to_change(const struct install *in, size_t row)
+{
+    enum identity_part part = identity_part_of(row);
+
+    if (!in->is_this_member)
+        return part != IDENTITY_NONE || row == OPTIONS_ROW(config_file);
+    return part == IDENTITY_FOUNDING || (part == IDENTITY_ADDRESS && changes_address(in));
+}
+
+static void list_lost_settings(struct install *in)
+{
+    const struct options *old = &in->host->options, *fresh = &in->next.options;
+
+    for (size_t row = 0; row < options_count; row++) {
+        if (old->from[row] < FROM_FILE || is_meant_to_change(in, row) ||
+            (fresh->given[row] != NULL && strcmp(old->given[row], fresh->given[row]) == 0))
+            continue;
+        buf_printf(&in->losses, "  %s: %s\n", options_table[row].flag,
+                   options_is_secret(&options_table[row]) ? "(hidden)" : old->given[row]);
+    }
+}
+
+/* Without a line such as trusted-ca-file, the member would admit more clients than before. Without
+ * a CA, it would lock some out. But with the CA of another cluster, it would trust its members. */
+static int check_losses(struct install *in)
+{
+    const struct member_files *f = &in->files;
+
+    if (in->has_settings)
+        list_lost_settings(in);
+    for (const struct member_file *file = f->items; file < f->items + f->n; file++)
+        if (strcmp(file->name, "cert.pem") != 0)
+            tls_compare_list_lost(buf_as_span(&file->old), buf_as_span(&file->bytes), file->name,
+                                  &in->losses);
+    if (in->losses.len == 0 || in->may_overwrite)
+        return 0;
+    HOST_REFUSE(&in->next, "the new files lack these settings or certificate authorities (CAs) of "
+                           "this host:");
+    return host_advise(&in->next, "%s%s", buf_cstr(&in->losses),
+                       in->is_this_member
+                           ? "Add those that you still need to the files that you send. Then give "
+                             "--overwrite to drop any others."
+                           : "They are from another server, or from a client on this host. If "
+                             "nothing here needs them, give --overwrite to drop them.");
+}
+
+/* ---- the other founders ---- */
+
+/* The server would refuse too, but the host would then be left with the settings of a founder. */
+static int check_founders(struct host *next)
+{
+    const struct options *o = &next->options;
+    struct initial_cluster all = {0};
+    struct peers others = {0};
+    const struct founder *self = NULL;
+    int rv = initial_cluster_parse(&all, o->initial_cluster, span_of(o->initial_cluster_token),
+                                   "initial-cluster", &next->err);
+
+    if (rv == 0)
+        rv = initial_cluster_self(&all, o->initial_cluster, span_of(o->name),
+                                  o->advertise_peer.text, o->advertise_peer.n, &self, &next->err);
+    for (unsigned i = 0; rv == 0 && i < all.n; i++)
+        peers_add_other(&others, next, all.founders[i].peer_urls[0]);
+    if (rv == 0)
+        rv = peers_ask(&others, next);
+    for (unsigned i = 0; rv == 0 && i < others.n; i++) {
+        if (others.answers[i].rv != 0 ||
+            remote_members_may_found(&others.answers[i].remote, others.urls[i], &all, self,
+                                     &next->err) == 0)
+            continue;
+        HOST_REFUSE(next,
+                    "the cluster at %.*s does not wait for %s as a founder, and "
+                    "--new-cluster is only for the first start",
+                    (int)others.urls[i].len, others.urls[i].ptr, o->name);
+        rv = host_advise(next, "If %s has lost its data, run copse init with --replace %s.",
+                         o->name, o->name);
+    }
+    peers_fini(&others);
+    initial_cluster_fini(&all);
+    return rv;
+}
+
+static int check_settings(struct install *in)
+{
+    int rv = check_overrides(in);
+
+    if (rv == 0)
+        rv = check_address(&in->next);
+    if (rv == 0)
+        rv = check_cluster_state(in);
+    return rv == 0 && in->has_settings ? check_continuity(in) : rv;
+}
+
+int install_check_next(struct install *in)
+{
+    struct host *next = &in->next;
+    int rv = in->kind == INSTALL_RENEWAL ? 0 : check_settings(in);
+
+    if (rv == 0)
+        rv = certificate_check(next);
+    if (rv == 0 && host_check_startable(next) != 0)
+        rv = err_wrap(&next->err, "with the new files");
+    if (rv == 0)
+        rv = check_losses(in);
+    if (rv == 0 && in->kind == INSTALL_FOUNDER && !install_has_server(in->host))
+        rv = check_founders(next);
+    return rv;
+}

@@ -1,0 +1,174 @@
+/* service install: see install_priv.h. */
+#include "service/install/install_priv.h"
+
+#include "base/hide_passwords.h"
+#include "base/mem.h"
+#include "service/commands.h"
+#include "service/install/certificate.h"
+#include "service/variables.h"
+
+/* ---- checking ---- */
+
+/* A tar that cannot read a file sends the others, so only these two sets are complete. */
+static int choose_kind(struct install *in, bool founds)
+{
+    static const struct {
+        const char *name;
+        bool is_in_renewal;
+    } needed[] = {{"cert.pem", true},
+                  {"ca.pem", true},
+                  {"key.pem", false},
+                  {"copse.yaml", false},
+                  {"service.env", false}};
+
+    in->kind = founds ? INSTALL_FOUNDER : INSTALL_RENEWAL;
+    for (size_t i = 0; !founds && i < CP_COUNT(needed); i++)
+        if (!needed[i].is_in_renewal && member_files_find(&in->files, needed[i].name) != NULL)
+            in->kind = INSTALL_MEMBER;
+    for (size_t i = 0; i < CP_COUNT(needed); i++)
+        if ((needed[i].is_in_renewal || in->kind != INSTALL_RENEWAL) &&
+            member_files_find(&in->files, needed[i].name) == NULL)
+            return HOST_REFUSE(in->host, "the input lacks %s", needed[i].name);
+    return 0;
+}
+
+static int receive(struct install *in, bool founds)
+{
+    if (member_files_receive(&in->files, &in->host->err) == 0 && choose_kind(in, founds) == 0)
+        return 0;
+    return host_advise(in->host, "Send the member's directory from copse init, as in:\n"
+                                 "  tar -chf - -C prod/m1 . | ssh HOST copse service install");
+}
+
+static int check(struct install *in)
+{
+    struct host *h = in->host;
+    int rv = install_check_host(in);
+    bool was_running = install_is_running(h);
+
+    in->variables.drops_identity = !in->is_this_member;
+    in->variables.adds_existing = in->kind == INSTALL_MEMBER;
+    if (rv == 0)
+        rv = variables_edit_plan(&in->variables, &h->err);
+    if (rv == 0)
+        rv = install_try(in);
+    if (rv == 0)
+        rv = unit_look(&h->unit, &h->err);
+    if (rv == 0 && !in->is_this_member && !was_running && install_is_running(h))
+        rv = HOST_REFUSE(h, "another server has just started on this host");
+    return rv;
+}
+
+/* ---- changing ---- */
+
+static void print_losses(struct install *in, const char *verb)
+{
+    if (in->losses.len == 0)
+        return;
+    hide_passwords(&in->losses);
+    printf("%s these settings or CAs:\n%s", verb, buf_cstr(&in->losses));
+}
+
+/* A founder, or a host that becomes another member, must not start with half of its files.
+ * Otherwise each file is good by itself, so the unit stays as it is. */
+static int write_files(struct install *in)
+{
+    struct host *h = in->host;
+    int rv = 0;
+
+    if (in->is_this_member && (in->kind != INSTALL_FOUNDER || install_is_running(h)))
+        host_begin_live_changes(h);
+    else
+        rv = host_begin_changes(h);
+    if (rv == 0)
+        rv = variables_edit_write(&in->variables, &h->err);
+    if (rv == 0)
+        rv = member_files_install(&in->files, &h->user, &h->err);
+    if (rv == 0)
+        print_losses(in, "Dropped");
+    return rv;
+}
+
+/* A founder writes the first entries of its log before it serves, and ignores the state from then
+ * on. So the state `existing` need not wait for an election. */
+static int forbid_second_founding(struct host *next)
+{
+    struct buf line = {0};
+    int rv = host_read_data(next);
+
+    if (rv == 0 && next->data.state != DATA_INTACT)
+        rv = HOST_REFUSE(next, "the server runs, but has no intact data. See copse service show");
+    if (rv == 0)
+        rv = variables_only_warn(next, variables_plan_existing(next, &line));
+    if (rv == 0)
+        rv = variables_append(next, &line);
+    buf_fini(&line);
+    return rv;
+}
+
+static int found(struct install *in)
+{
+    struct host *h = in->host, *next = &in->next;
+    int rv = install_is_running(h) ? 0 : host_start_unbroken(h);
+
+    if (rv == 0 && forbid_second_founding(next) != 0)
+        rv = host_take_error(h, next);
+    if (rv == 0)
+        printf("%s runs at %s.\n", next->options.name, next->options.advertise_client_urls);
+    return rv;
+}
+
+/* A member that is about to be replaced may hang, so it is asked only about a new certificate. */
+static int report_running(struct install *in)
+{
+    const struct member_file *cert = member_files_find(&in->files, "cert.pem");
+    struct host *running = in->has_settings ? in->host : &in->next;
+
+    if ((in->kind == INSTALL_RENEWAL || !member_file_is_installed(cert)) &&
+        certificate_wait(running, buf_as_span(&cert->bytes)) != 0)
+        return host_take_error(in->host, running);
+    if (in->kind != INSTALL_RENEWAL)
+        printf("%s has its files, and keeps running. New settings need a restart.\n",
+               running->options.name);
+    return 0;
+}
+
+static int change(struct install *in)
+{
+    bool was_running = install_is_running(in->host);
+    int rv = write_files(in);
+
+    if (rv == 0 && in->kind == INSTALL_FOUNDER)
+        rv = found(in);
+    host_end_changes();
+    if (rv == 0 && was_running)
+        rv = report_running(in);
+    else if (rv == 0 && in->kind != INSTALL_FOUNDER)
+        printf("%s has its files, and was not started.\n", in->next.options.name);
+    return rv;
+}
+
+int service_install(struct host *h, const struct opts *o)
+{
+    struct install *in = mem_zalloc(sizeof(*in));
+
+    in->host = h;
+    in->may_overwrite = opts_flag(o, "overwrite");
+
+    int rv = receive(in, opts_flag(o, "new-cluster"));
+
+    if (rv == 0)
+        rv = check(in);
+    if (rv == 0 && opts_flag(o, "dry-run")) {
+        print_losses(in, "It would drop");
+        printf("This host can take the files of %s. Nothing was changed.\n", in->next.options.name);
+    } else if (rv == 0) {
+        rv = change(in);
+    }
+    member_files_fini(&in->files);
+    variables_edit_fini(&in->variables);
+    host_fini(&in->next);
+    buf_fini(&in->losses);
+    mem_free(in);
+    return rv;
+}
