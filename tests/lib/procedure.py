@@ -52,6 +52,20 @@ def has_worked(done):
     return done.returncode in statuses and all(map(EXPECTED_PROBLEM.search, problems))
 
 
+def chains_of(printed):
+    """Returns what a user pastes from the output of `copse init`: each single command, and each chain of lines that && joins."""
+    return re.findall(r"^  (?!https:|#)((?:.* &&\n)*.*)", printed, re.M)
+
+
+def commands_in(chain):
+    return chain.split(" &&\n  ")
+
+
+def printed_commands(printed, same_host=False):
+    """Returns each command of `copse init` by itself. SAME_HOST chooses the chain for a host that only changes its address."""
+    return [command for chain in chains_of(printed) if ("$SAME_HOST" in chain) == same_host for command in commands_in(chain)]
+
+
 def place_of(prose):
     """Returns the hosts and the conditions of the last bold phrase, or None."""
     phrases = re.findall(r"\*\*[Oo]n (.+?)[:,.]?\*\*", prose)

@@ -108,6 +108,12 @@ static int certify_member(struct plan *plan, const struct planned_member *m, str
     if (rc == -ENOENT)
         err_add(e, ". Copy it back from the member. If the member has left the cluster for good, "
                    "run init with --remove");
+    if (!keeps_key && member_list_find(&plan->change.before, span_of(m->name)) != NULL)
+        buf_printf(&plan->steps,
+                   "%s gets a new key, because its key.pem is missing. So copse service install "
+                   "takes its data for another server's.\nTo keep that data, follow " STEPS_BY_HAND
+                   ".\n\n",
+                   m->name);
     if (!keeps_key)
         buf_span(folder_plan(f, m->name, "key.pem", FILE_SECRET), buf_as_span(&key));
     if (rc == 0)
@@ -359,6 +365,7 @@ int plan_cluster(struct plan *plan, struct err *e)
                    "The certificates last %u days, which Apple's systems refuse. For such clients, "
                    "run init with --renew --days %d.\n",
                    days, APPLE_DAYS_MAX);
+    buf_lit(&plan->steps, "Next, set up backups, as \"Back up every hour\" in backup.md shows.\n");
     mem_free(password);
     return rc;
 }
@@ -385,6 +392,8 @@ int plan_renewal(struct plan *plan, bool sets_hosts, struct err *e)
     else
         buf_printf(&plan->steps,
                    "Give clients the new ca.pem, as \"Renew certificates\" in security.md shows.\n"
+                   "A client must keep any other CAs in its file, or it would refuse the servers "
+                   "that rely on them.\n"
                    "The CA certificate that it replaces lasts %" PRId64
                    " more days. Clients that have missed an earlier --renew may fail sooner.\n",
                    days_left);

@@ -10,8 +10,7 @@ void settings_path(struct buf *out, const char *dir, const char *subfolder, cons
 {
     struct span rest = span_trim_end(span_of(dir), "/");
 
-    /* scp takes what stands before a colon for a host. */
-    if (dir[0] == '-' || (dir[0] != '/' && strchr(dir, ':') != NULL))
+    if (dir[0] == '-')
         buf_lit(out, "./");
     if (!shell_word_is_plain(rest))
         shell_quote(out, rest);

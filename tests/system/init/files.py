@@ -16,6 +16,7 @@ from lib import forks
 from lib.harness import Skipped, needs, run
 from lib.member import environment
 from lib.positions import with_odd_one
+from lib.procedure import Manual
 
 
 def init(top, *words, status=0):
@@ -44,9 +45,8 @@ def lasts(top, name, days):
 
 def test_a_new_cluster(top):
     done = init(top, "p", "m1=10.0.0.1", "m2=[FD00:0::2]:3000", "m3=DB3.example.com:4000:5000")
-    assert not done.stderr and "/var/lib/copse/member" in done.stdout and "--renew --days 825" in done.stdout, done
-    assert ("\n  ssh -n 10.0.0.1 install -d /etc/copse && scp -rp p/m1/* 10.0.0.1:/etc/copse/ && "
-            "ssh -n 10.0.0.1 'systemctl enable copse && systemctl restart copse'\n") in done.stdout, done
+    assert not done.stderr and "--renew --days 825" in done.stdout, done
+    assert "\n  tar -chf - -C p/m2 . | ssh fd00::2 $SUDO 'copse service install --new-cluster' &&\n" in done.stdout, done
     files = contents(top)
     modes = {"p/ca.pem": 0o644, "p/admin/ca-key.pem": 0o600, "p/admin/password": 0o600, "p/admin/env": 0o600, "p/admin/members": 0o644}
     for m in "m1", "m2", "m3":
@@ -197,7 +197,7 @@ def test_a_single_member_is_told_that_it_gets_company(top):
 
 def test_without_the_option_the_first_member_can_still_create_the_cluster(top):
     init(top, "p", "a=h")
-    edit = re.search(r"^  (sed .*)", init(top, "p", "b=i").stdout, re.M)[1]
+    edit = re.search(r"^  (sed .*) &&", init(top, "p", "b=i").stdout, re.M)[1]
     assert "state: new" in contents(top)["p/a/copse.yaml"]
     subprocess.run(edit, shell=True, cwd=top, check=True)
     assert "state: existing" in contents(top)["p/a/copse.yaml"]
@@ -422,7 +422,7 @@ def test_files_that_were_lost_with_their_host_are_written_again(top):
 def test_a_survivor_gets_no_other_key(top):
     init(top, "p", "a=h", "b=i", "c=j")
     os.remove(top + "/p/a/key.pem")
-    assert "scp" not in init(top, "p", "--rebuild", "a").stdout and not os.path.exists(top + "/p/a/key.pem")
+    assert "service install" not in init(top, "p", "--rebuild", "a").stdout and not os.path.exists(top + "/p/a/key.pem")
 
 
 def test_removals_are_named_and_leave_a_link(top):
@@ -436,7 +436,7 @@ def test_a_repeated_command_prints_the_same_steps(top):
     for command, status in [("a=h", 1), ("b=[fd00::2]:1,x", 1), ("--add c=j d=k", 1), ("--move b=l", 1), ("--remove d", 1),
                             ("--replace c", 0), ("--rebuild a=h c=m e=n", 0)]:
         words = ["p", *command.split()]
-        steps = re.sub(r"(?m)^(Deleted|The certificates) .*\n", "", init(top, *words).stdout)
+        steps = re.sub(r"(?m)^(Deleted|The certificates|Next,) .*\n", "", init(top, *words).stdout)
         for _ in range(2):
             before = contents(top)
             done = init(top, *words, status=status)
@@ -478,14 +478,21 @@ def test_a_wrong_change_of_members_changes_nothing(top):
     for words, text in [
             ("p --remove", "Give a directory"), ("q --remove a", "no cluster"), ("p --remove --move a", "either --move or --remove"),
             ("p --remove ../one", "no member of this name"), ("p --remove a b", "one member at a time"), ("one --remove a", "only member"),
-            ("p --remove a --days 3", "leave out --days"), ("p --replace a=k", "only the member's name"),
+            ("p --remove a --days 3", "leave out --days"), ("p --remove a=k", "only the member's name"),
             ("two --replace a", "The majority is lost"), ("one --replace a", "Restore a backup"), ("p --move a", "new address"),
             ("p --move a=h", "new address"), ("p --move a=i", "b uses ports"), ("p --move a=k --extra-hosts x", "give --renew"),
             ("p --rebuild d=k a", "no member of this name"), ("p --rebuild a d", "no member of this name"),
-            ("p --rebuild a b a", "a member a already"), ("p a=k", "add --move"), ("q --add a=h", "no cluster"),
+            ("p --rebuild a b a", "a member a already"), ("p a=k", "give --move"), ("p --add a=k", "or --replace"),
+            ("p --replace a=i", "b uses ports"), ("two --replace a=k", "without a. See"), ("q --add a=h", "no cluster"),
             ("p --renew d=k,x", "no member of this name"), ("p --renew a=h:1,x", "Only --move"), ("p --renew a=h,x b=i,-", "neither")]:
         done = init(top, *words.split(), status=1)
         assert text in done.stderr and not done.stdout and contents(top) == before, done
+
+
+def test_a_new_key_for_a_known_member_is_announced(top):
+    assert "new key" not in init(top, "p", "a=h").stdout + init(top, "p", "--move", "a=i").stdout
+    os.remove(top + "/p/a/key.pem")
+    assert "a gets a new key" in init(top, "p", "--move", "a=j").stdout
 
 
 def test_later_lines_of_env_see_the_endpoints(top):
@@ -497,7 +504,7 @@ def test_later_lines_of_env_see_the_endpoints(top):
 
 
 def test_files_reach_a_bare_host_with_a_strict_umask(top):
-    """The real scp, with the protocol of OpenSSH 8. The host is a directory."""
+    """The way by hand. It uses the real scp, with the protocol of OpenSSH 8. The host is a directory."""
     needs("scp")
     if not re.search(r"\[-\w*O", subprocess.run("scp", capture_output=True, text=True, check=False).stderr):
         raise Skipped("scp has no -O")
@@ -505,8 +512,10 @@ def test_files_reach_a_bare_host_with_a_strict_umask(top):
     ssh.write_text('#!/bin/sh\nwhile [ "$1" != host ]; do shift; done; shift; umask 077; exec sh -c "$*"\n', "ascii")
     ssh.chmod(0o700)
     init(top, "p", "a=h", "b=i")
+    by_hand = Manual().steps("install-by-hand")[1].blocks[1].command.partition(" &&\n")[0]
     for words in "p --add c=host", "p --replace c", "p --move c=host:1", "q c=host":
-        copy = re.search(r"^  (.*scp .*:/etc/copse/)", init(top, *words.split()).stdout, re.M)[1]
+        init(top, *words.split())
+        copy = by_hand.replace("prod/m3", words[0] + "/c").replace("10.0.0.3", "host")
         subprocess.run(copy.replace("/etc/", "etc/").replace("ssh ", "./ssh ").replace("scp ", "scp -O -S ./ssh "), shell=True, cwd=top, check=True)
         assert {path.name: path.stat().st_mode & 0o777 for path in pathlib.Path(top, "etc").rglob("*")} == {
             "copse": 0o755, "ca.pem": 0o644, "cert.pem": 0o644, "service.env": 0o644, "key.pem": 0o600, "copse.yaml": 0o600}

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 # suites: quick
-"""What copse init prints: the commands agree with those of the manual, and each warning stands at its step. repairs.py types them, and
-tools/try-systemd does so on real hosts."""
+"""What copse init prints: the commands agree with those of the manual, none runs after a failure, and the warnings come first.
+repairs.py types them, and tools/try-systemd does so on real hosts."""
 import itertools
 import os
+import pathlib
 import re
 import shlex
 import subprocess
@@ -13,7 +14,7 @@ import tempfile
 from lib import forks
 from lib.harness import run
 from lib.member import environment
-from lib.procedure import Manual
+from lib.procedure import Manual, chains_of, commands_in, printed_commands
 
 MANUAL = Manual()
 PAGES = "operate.md", "repair.md", "backup.md", "security.md", "secure-later.md"
@@ -21,6 +22,18 @@ HOSTS = {"`m1`": [1], "`m2`": [2], "`m3`": [3], "`m4`": [4], "the old host": [2]
 TRUE = {"with three or more members", "if the host still exists", "if the address of `m1` is new"}
 THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
 LOG_IN = [".", "prod/admin/env"]
+# `ssh HOST true` only waits for a host. If tar fails, the installation refuses its input.
+STAND_INS = """call() { echo "$*" >>calls; [ "$(wc -l <calls)" -ne %d ] && echo members up; }
+ssh() { [ "$3" = true ] || call ssh "$@"; }
+copse() { call copse "$@"; }
+tar() { :; }
+"""
+
+
+def words_of(command):
+    """As root needs them. With sudo, the patterns of a command need a shell of their own."""
+    command = re.sub(r'"sh -c (.*)"', lambda found: found[1].replace("\\$", "$"), command)
+    return shlex.split(command.replace(" $SUDO", ""))
 
 
 def written(name, numbers, hosts=None, true=frozenset()):
@@ -28,8 +41,8 @@ def written(name, numbers, hosts=None, true=frozenset()):
     for number in numbers:
         for block in MANUAL.steps(name)[number - 1].blocks:
             for host in {**HOSTS, **(hosts or {})}[block.hosts] if set(block.conditions) <= TRUE | true else []:
-                for line in re.sub(r"(?:([|&])| \\)\n +", r"\1 ", block.command).splitlines():
-                    yield ["ssh", "-n", "10.0.0.%d" % host, line] if host else shlex.split(line)
+                for line in re.sub(r" \\\n +", " ", block.command).replace(" &&\n", "\n").splitlines():
+                    yield ["ssh", "-n", "10.0.0.%d" % host, line] if host else words_of(line)
 
 
 def with_tls(commands):
@@ -53,14 +66,9 @@ def with_repetition(name, first=1):
     return whole(name, first) + recast(written(name, MANUAL.repeated(name)), 2, 3)
 
 
-def settings_of(*hosts, are_new=False):
-    """"Give a host its settings", after the step with init. A host with a new address is cleaned first, but it keeps its data until
-    it joins."""
-    commands = []
-    for host in hosts:
-        cleaning = written("reuse-host", [1, 2] if are_new else [], {"the used host": [host]})
-        commands += [words for words in cleaning if words[-1] != "copse service set-aside"] + recast(whole("give-settings", 2), 3, host)
-    return commands
+def settings_of(*hosts):
+    """"Copy a member's files", after the step with init."""
+    return [words for host in hosts for words in recast(whole("give-settings", 2), 3, host)]
 
 
 def init(top, *words):
@@ -73,7 +81,7 @@ def printed_by(top, members, change=None):
     printed = init(top, "init", "prod", *members.split())
     if change:
         printed = init(top, *change[1:])
-    return [shlex.split(line) for line in re.findall(r"^  (?!https:|#)(.*)", printed, re.M)]
+    return [words_of(command.replace("prod/admin/moving", "moving")) for command in printed_commands(printed)]
 
 
 def compare(top, members, change, expected):
@@ -83,15 +91,16 @@ def compare(top, members, change, expected):
 
 
 def test_add(top):
-    compare(top, THREE, "--add m4=10.0.0.4", [LOG_IN, *settings_of(4, are_new=True), *with_tls(whole("add-member"))])
+    compare(top, THREE, "--add m4=10.0.0.4", [LOG_IN, *settings_of(4), *with_tls(whole("add-member"))])
 
 
 def test_add_to_a_single_member(top):
-    prepare = written("add-member", [1, 2], true={"if it is the only member"})
+    append, *prepare = written("add-member", [1, 2], true={"if it is the only member"})
+    append = words_of(re.sub(">>(.*)", r"| ssh 10.0.0.1 'tee -a \1'", append[-1]))
     join = [[word.removesuffix(",10.0.0.4") for word in words]
             for words in with_tls(written("add-member", MANUAL.repeated("add-member")))]
     compare(top, "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3",
-            [LOG_IN, *settings_of(2, 3, are_new=True), *prepare, *recast(join, 4, 2), *recast(join, 4, 3)])
+            [LOG_IN, *settings_of(2, 3), append, *prepare, *recast(join, 4, 2), *recast(join, 4, 3)])
 
 
 def test_remove(top):
@@ -99,14 +108,25 @@ def test_remove(top):
 
 
 def test_move(top):
-    *move, start, check = with_tls(whole("move-member"))
-    copy = [[word.replace("m3", "m2").replace("10.0.0.3", "10.0.0.5") for word in words] for words in whole("give-settings", 2)[:2]]
-    compare(top, THREE, "--move m2=10.0.0.5", [LOG_IN, *move, *copy, start, check])
+    """The installation does the daemon-reload."""
+    *move, start, check = [[word.removeprefix("systemctl daemon-reload && ") for word in words] for words in with_tls(whole("move-member"))]
+    install = [word.replace("m5", "m2") for word in settings_of(5)[0]]
+    compare(top, THREE, "--move m2=10.0.0.5", [LOG_IN, [*install[:-1], install[-1] + " --dry-run"], *move, install, start, check])
 
 
 def test_replace(top):
     check, *steps = whole("replace-member")
     compare(top, THREE, "--replace m3", [LOG_IN, check, *settings_of(3), *steps])
+
+
+def test_a_replacement_at_a_new_address_never_calls_the_old_host(top):
+    init(top, "init", "prod", *THREE.split())
+    printed = init(top, "init", "prod", "--replace", "m3=10.0.0.4")
+    check, _stop, *steps = whole("replace-member")
+    assert list(map(words_of, printed_commands(printed))) == [[word.replace("10.0.0.3", "10.0.0.4") for word in words]
+                                                              for words in (LOG_IN, check, *settings_of(3), *steps)]
+    assert printed.endswith(",https://10.0.0.4:2379\n") and "delete it from COPSE_JOIN" in printed
+    assert init(top, "init", "prod", "--replace", "m3=10.0.0.4") == printed
 
 
 def test_rebuild(top):
@@ -115,7 +135,7 @@ def test_rebuild(top):
 
 def test_rebuild_at_new_addresses(top):
     compare(top, THREE.replace("10.0.0", "10.0.9"), "--rebuild " + THREE,
-            [LOG_IN, *settings_of(2, 3, 1, are_new=True), *with_repetition("majority-lost", first=2)])
+            [LOG_IN, *settings_of(2, 3, 1), *with_repetition("majority-lost", first=2)])
 
 
 def test_a_rebuild_goes_on_without_the_members_that_it_leaves_out(top):
@@ -126,39 +146,46 @@ def test_a_rebuild_goes_on_without_the_members_that_it_leaves_out(top):
 def test_the_steps_say_where_they_do_not_apply(top):
     init(top, "init", "prod", *THREE.split())
     printed = init(top, "init", "prod", "--replace", "m3")
-    assert '"Repair without systemd" in repair.md' in printed and "\n## Repair without systemd\n" in MANUAL.pages["repair.md"]
-    assert printed.index("would lock out your clients") < printed.index("scp")
+    assert printed.index("would lock out your clients") < printed.index("service install")
+    assert '1.14.0, see "Install a member\'s files by hand"' in printed
+
+
+def test_the_sections_that_the_steps_name_exist(top):
+    named = set(re.findall(r'"([^"\n]+)" in (\S+\.md)', "".join(printed_for_each_change(top).values())))
+    assert {"Without a root login", "Repair without systemd", "Back up every hour"} <= dict(named).keys()
+    assert [heading for heading, page in named if "# %s\n" % heading not in MANUAL.pages[page]] == []
 
 
 def test_repairs_are_short(_):
-    limits = {"replace-member": 5, "majority-lost": 6, "restore": 8, "give-settings": 3, "give-settings-plain": 3}
+    limits = {"replace-member": 5, "majority-lost": 6, "restore": 8, "give-settings": 2, "give-settings-plain": 3}
     assert all(len(MANUAL.steps(name)) <= limit for name, limit in limits.items())
 
 
 def test_renew(top):
-    """Each member is checked before the next one gets its files."""
-    printed = printed_by(top, THREE, "copse init prod --renew".split())
-    for_m1 = printed[:4]
-    assert [words[0] for words in for_m1] == ["ssh", "scp", "ssh", "copse"] and "https://10.0.0.1:2379" in for_m1[-1]
-    assert printed == [*for_m1, *recast(for_m1, 1, 2), *recast(for_m1, 1, 3)]
+    """The first member is checked from outside before the others get their files."""
+    first, check, *others = printed_by(top, THREE, "copse init prod --renew".split())
+    assert first == words_of("tar -chf - -C prod/m1 cert.pem ca.pem | ssh 10.0.0.1 'copse service install'")
+    assert [[word.removeprefix("prod/") for word in check]] == list(written("renew-certificates", [3]))
+    assert others == recast([first], 1, 2) + recast([first], 1, 3)
+    assert "must keep any other CAs" in init(top, "init", "prod", "--renew")
 
 
 def test_set_up(top):
     for size in 1, 3:
         printed = printed_by(tempfile.mkdtemp(dir=top), " ".join(THREE.split()[:size]))
-        (protect,) = with_tls(written("set-up-plain", [3], true={"for each member"}))
-        starts, protections = ([recast([words], 1, n + 1)[0] for n in range(size)] for words in (printed[0], protect))
-        assert printed == [*starts, [*LOG_IN, "&&", *"copse status --wait 2m".split()], *protections]
-        assert "prod/m1/*" in printed[0] and "STATE=existing" in protect[-1]
+        starts = [[*words[:-1], words[-1] + " --new-cluster"] for words in settings_of(*range(1, size + 1))]
+        assert printed == [*starts, [*LOG_IN, "&&", *"copse status --wait 2m".split()]]
+    assert "backup.md" in init(top, "init", "prod", *THREE.split()).splitlines()[-1]
 
 
 def printed_for_each_change(top):
     """Returns the output of init for each change of three members, as the manual types it, and for some in other clusters."""
-    pages = MANUAL.pages["operate.md"] + MANUAL.pages["security.md"]
+    pages = MANUAL.pages["operate.md"] + MANUAL.pages["repair.md"] + MANUAL.pages["security.md"]
     named = set(re.findall(r"copse init prod (--[^`>\n]+?|m1=[^`\n]+)\s*[`>\n]", pages))
     assert {change.split()[0] for change in named} == {"m1=10.0.0.1", "--add", "--remove", "--move", "--replace", "--rebuild", "--renew"}
     printed = {}
     for members, change in [*((THREE, change) for change in named - {THREE}), ("m1=10.0.0.1", "--move m1=10.0.0.5"),
+                            ("m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3"), ("m1=10.0.0.1", "--rebuild m1"),
                             ("m1=127.0.0.1", "--move m1=127.0.0.2"), ("m1=127.0.0.1", "--add m2=127.0.0.2")]:
         directory = tempfile.mkdtemp(dir=top)
         printed[members] = init(directory, "init", "prod", *members.split())
@@ -166,32 +193,73 @@ def printed_for_each_change(top):
     return printed
 
 
-def test_each_warning_stands_at_its_step(top):
+def test_the_usual_steps_are_short(top):
+    printed = printed_for_each_change(top)
+    for change, limit in (THREE, 4), ("--add m4=10.0.0.4", 6), ("--renew", 4):
+        assert 0 < len(printed_commands(printed[change])) <= limit and not re.search(r"\bsed\b|grep -", printed[change])
+
+
+def calls_of(top, script, failing=0):
+    """Runs SCRIPT with stand-ins, of which the call with the number FAILING fails. Returns the calls and the exit status."""
+    calls = pathlib.Path(top, "calls")
+    calls.write_text("", "ascii")
+    done = subprocess.run(["sh"], input=STAND_INS % failing + script, cwd=top, text=True, stdout=subprocess.DEVNULL, check=False)
+    return calls.read_text("ascii").splitlines(), done.returncode
+
+
+def scripts_for_services(top):
+    """Returns all that each change prints as one script, and also each chain for a host that only changes its address."""
+    init(top, "init", "prod", *THREE.split())
+    chains = [chains_of(printed) for change, printed in printed_for_each_change(top).items() if "127." not in change]
+    return ["\n".join(each) for each in chains] + ["SAME_HOST=yes; " + each[0] for each in chains if len(each) > 1]
+
+
+def test_no_command_runs_after_a_failure(top):
+    for script in scripts_for_services(top):
+        calls, status = calls_of(top, script)
+        assert status == 0 and len(calls) >= 2, script
+        for number in range(1, len(calls) + 1):
+            assert calls_of(top, script, failing=number) == (calls[:number], 1), script
+
+
+def test_sudo_covers_all_that_runs_on_a_host(top):
+    for script in scripts_for_services(top):
+        remote = [call for call in calls_of(top, "SUDO=sudo; " + script)[0] if call.startswith("ssh ")]
+        assert remote
+        for call in remote:
+            assert re.fullmatch(r"ssh (-n )?\S+ sudo (sh -c '[^']*'|[^&|;<>$]*)", call)
+
+
+def test_a_host_that_only_changes_its_address_keeps_its_data(top):
+    same_host, other_host = map(commands_in, chains_of(printed_for_each_change(top)["--move m2=10.0.0.5"]))
+    log_in, _dry_run, check, update, stop, *_, install, start, wait = other_host
+    assert same_host[1:] == [log_in, check, update, stop, "until ssh -n 10.0.0.5 true; do sleep 5; done", install, start, wait]
+
+
+def test_commands_are_not_joined_across_work_by_hand(top):
+    by_hand = [printed for change, printed in printed_for_each_change(top).items() if "127." in change]
+    assert by_hand and all("one at a time" in printed and "&&\n" not in printed and "SUDO" not in printed for printed in by_hand)
+
+
+def test_each_warning_comes_before_the_commands(top):
     """The manual has no steps for these changes, so the reader sees a warning only here."""
     printed = printed_for_each_change(top)
-    for change, warning, next_command in (
-            (THREE, "do not start it", "scp"),
-            (THREE, "it would not join the others", "scp"),
-            (THREE, "Never put this setting into a template", "STATE=existing"),
-            (THREE, "Repeat a command that fails", "STATE=existing"),
-            ("--add m4=10.0.0.4", "each other's peer port", "admin/env"),
-            ("--add m4=10.0.0.4", "admit more clients", "grep -vxF"),
-            ("--add m4=10.0.0.4", "Check that this names m4 and 'https://10.0.0.4:2380'", "service show"),
-            ("--add m4=10.0.0.4", "Start or remove any that is down", "status --wait"),
-            ("--remove m3", "any other member that is down", "member remove"),
-            ("--remove m3", "keep m3 running", "member remove"),
-            ("--remove m3", "delete it from COPSE_JOIN", "https://10.0.0.1:2379,"),
-            ("--move m2=10.0.0.5", "while m2 still runs", "member update"),
-            ("--move m2=10.0.0.5", "Never start a copy beside the original", "10.0.0.5 'copse service disable'"),
-            ("--move m2=10.0.0.5", "first mount one", "10.0.0.5 'copse service disable'"),
-            ("--move m2=10.0.0.5", "admit more clients", "grep -vxF"),
-            ("--move m2=10.0.0.5", "Start m2 at its new address. If you use copse.socket", "systemctl enable"),
-            ("--move m1=10.0.0.5", "takes no writes", "member update"),
-            ("--move m2=10.0.0.5", "timer ran on a host that has left", "https://10.0.0.1:2379,"),
-            ("--renew", "Add --cert-file and --key-file", "status | grep"),
-            ("--renew", "would refuse everyone who relies on them", "grep -c BEGIN")):
-        step = re.search(re.escape(warning) + r".*?\n  ([^\n]*)", printed[change], re.S)
-        assert step and next_command in step[1], (warning, printed[change])
+    for change, *warnings in (
+            (THREE, "do not start it", "only for the first start", "SUDO=sudo"),
+            ("m1=127.0.0.1", "Never put this setting into a template"),
+            ("--add m4=10.0.0.4", "each other's peer port", "Start or remove any that is down"),
+            ("--remove m3", "any other member that is down", "keep m3 running", "nothing checks which server", "If that host is gone"),
+            ("--move m2=10.0.0.5", "while m2 still runs", "Never start a copy beside the original", "If you use copse.socket",
+             "nothing checks which server"),
+            ("--move m1=10.0.0.5", "takes no writes"),
+            ("--rebuild " + THREE, "must be stopped and disabled", "Do not go on if m1 has lost its disk", "Restart Patroni"),
+            ("--renew", "Add --cert-file and --key-file")):
+        for warning in warnings:
+            assert warning in printed[change].partition("\n  ")[0]
+    move = printed["--move m2=10.0.0.5"]
+    assert move.index("first mount one") < move.index("--dry-run")
+    for text in move, printed["--remove m3"]:
+        assert "delete it from COPSE_JOIN" in text and "timer ran on a host that has left" in text
 
 
 def test_each_heading_has_a_command(top):
@@ -203,7 +271,7 @@ def test_ssh_leaves_the_input_of_a_script_alone(top):
     """Otherwise the first ssh swallows the commands after it, if they are piped into a shell."""
     texts = ["".join(re.findall(r"^ *```(?:sh|console)\n(.*?)^ *```$", page, re.M | re.S)) for page in MANUAL.pages.values()]
     for words in "m1=10.0.0.1", "--add m2=10.0.0.2 m3=10.0.0.3", "--renew", "--move m2=10.0.0.5", "--replace m3", "--remove m3", "--rebuild m2":
-        texts.append(init(top, "init", "prod", *words.split()))
+        texts += [chain + "\n" for chain in chains_of(init(top, "init", "prod", *words.split()))]
     calls = re.findall(r"(?<!\| )\bssh .*", re.sub(r"\\\n *", "", "".join(texts)))
     assert len(calls) > 30
     swallow = [call for call in calls if not call.startswith("ssh -n ") and " <" not in call]
@@ -224,6 +292,7 @@ def test_a_procedure_that_stops_a_member_first_checks_the_others(_):
     stop_all = {"begin-again", "majority-lost", "restore", "choose-another-backup", "go-back-to-etcd"}
     only_member = {"add-member", "open-server", "restore-server", "new-address-single", "files-deleted"}
     no_member = {"remove-member", "reuse-host", "set-data-aside"}  # the cluster has let the host go
+    no_member.add("install-by-hand")  # it restarts only the founder of a new cluster
     checked = []
     for name, (_page, steps) in MANUAL.procedures.items():
         stops = re.search(r"service disable|systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", commands_of(steps))
@@ -245,7 +314,7 @@ def test_a_procedure_keeps_the_files_of_a_host_before_it_replaces_them(_):
         if copy and page in PAGES:
             assert "cp -p --backup=numbered $f $f.old" in commands_of(steps)[:copy.start()], name
             checked.append(name)
-    assert {"give-settings", "client-tls", "change-ca", "renew-clients"} <= set(checked), checked
+    assert {"install-by-hand", "client-tls", "change-ca", "renew-clients"} <= set(checked), checked
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 """The procedures of doc/operate.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
 import re
 
-from system.procedures.site import ADMIN, MACHINE, Member
+from system.procedures.site import ADMIN, MACHINE, SUDO_USER, Member
 from system.procedures.steps import Printed, Steps, address_of, procedure
 from system.week.systemd_machines import eventually, on, sh, ssh, write
 
@@ -40,10 +40,16 @@ def reuse(site, host, for_a_new_cluster=False):
         steps.type()
 
 
+def add_user_with_sudo(host):
+    on(host, "useradd -m {0} && cp -r .ssh ~{0}/ && chown -R {0} ~{0} && echo '{0} ALL=NOPASSWD: ALL' >/etc/sudoers.d/{0}".format(SUDO_USER))
+
+
 def set_up(site, kind):
     sh("cp /mnt/copse.tar.gz . && tar -x -f copse.tar.gz -C /usr/local --strip-components=1")
     for host in MACHINE, *site.servers:
         install(site, host)
+        if site.uses_sudo:
+            add_user_with_sudo(host)
     if kind == "discovery":
         discover(site)
     elif kind == "urls":
@@ -61,7 +67,8 @@ def set_up(site, kind):
         else:
             with Steps(site, "set-up-plain") as steps:
                 steps.type()
-        assert on(used, "cat /etc/copse/copse.yaml.old /etc/copse/ca.pem.old") == "name: earlier\nearlier\n"
+        kept_ca = "ca.pem.old-*" if site.kind == "init" else "ca.pem"
+        assert on(used, "cd /etc/copse && cat copse.yaml.old " + kept_ca) == "name: earlier\nearlier\n"
 
 
 def discover(site):
@@ -128,11 +135,14 @@ def join_in_turn(steps, members, example="m2"):
 
 
 def prepare_new_member(site):
-    """Returns a member for a spare host, and counts it among the members. Only a used host is cleaned."""
+    """Returns a member for a spare host, and counts it among the members. Only a used host is cleaned. After init, its old variables
+    are left to the installation."""
     new = site.new_member()
     if not site.has_run_copse(new.host) and site.random.random() < 0.5:
         run_another_server(new.host)
-    if site.has_run_copse(new.host):
+    if site.has_run_copse(new.host) and site.kind == "init":
+        on(new.host, "copse service disable && copse service set-aside")
+    elif site.has_run_copse(new.host):
         reuse(site, new.host)
     site.members.append(new)
     if site.kind != "init":
@@ -149,10 +159,11 @@ def own_wal_disk(site, steps):
 
 
 def move_as_printed(site, steps, old, new):
-    printed = steps.printed_instead("prod --move " + addresses([new]))
+    same_host = new.host not in site.servers
+    site.env["SAME_HOST"] = "yes" if same_host else ""
+    printed = steps.printed_instead("prod --move " + addresses([new]), same_host)
     printed.type(through="service disable")
-    if new.host not in site.servers:
-        printed.take(through=old.host + " 'copse service set-aside'")  # init says to skip these
+    if same_host:
         site.change_address(old.host)
     printed.type()
 
@@ -170,10 +181,19 @@ def move_by_hand(site, steps, old, new):
         equip(new)
 
 
-@procedure("move-member")
+@procedure("move-member", when=lambda site: site.spare_hosts())
 def move_member(site, steps):
-    old = site.random.choice(site.members)
-    new = old.at(site.random.choice([site.other_address(old.host), *site.spare_hosts()]))
+    move_to(site, steps, site.random.choice(site.members), site.random.choice(site.spare_hosts()))
+
+
+@procedure("change-address", types="move-member")
+def change_address(site, steps):
+    member = site.random.choice(site.members)
+    move_to(site, steps, member, site.other_address(member.host))
+
+
+def move_to(site, steps, old, host):
+    new = old.at(host)
     move = move_as_printed if site.kind == "init" else move_by_hand
     move(site, steps, old, new)
     site.members[site.members.index(old)] = new
@@ -183,12 +203,23 @@ def move_member(site, steps):
 
 @procedure("give-settings", when=lambda site: site.kind == "init")
 def copy_files(site, steps):
-    member, edit = site.random.choice(site.members), "# edited on the host"
+    member, edit = site.random.choice(site.members), "max-connections: 777"
     on(member.host, "echo '%s' >>/etc/copse/copse.yaml" % edit)
     steps.cast(m3=member)
     steps.skip(1)  # as "Copy a member's files" says
-    assert edit in steps.type(2)[ADMIN]
-    steps.type(3)
+    assert edit in steps.type(2, status=1)[ADMIN]
+    steps.cast(texts={"service install": "service install --overwrite"})
+    steps.type(2)
+    assert edit in on(member.host, "cat /etc/copse/copse.yaml.old-*") and edit not in on(member.host, "cat /etc/copse/copse.yaml")
+
+
+@procedure("install-by-hand", when=lambda site: site.kind == "init")
+def install_by_hand(site, steps):
+    member, edit = site.random.choice(site.members), "# edited on the host"
+    on(member.host, "echo '%s' >>/etc/copse/copse.yaml" % edit)
+    steps.cast(m3=member, conditions={"in a renewal": False, "in other cases": True, "if the cluster is new": False})
+    assert edit in steps.type(1)[ADMIN]
+    steps.type_rest()
     assert edit in on(member.host, "cat /etc/copse/copse.yaml.old") and edit not in on(member.host, "cat /etc/copse/copse.yaml")
 
 

@@ -78,8 +78,8 @@ def has_three_founders(site):
 
 @procedure("founders-lost", when=has_three_founders, types="majority-lost")
 def founders_lost(site, steps):
-    """Two founders return with empty disks, first while the third is down. Then they do so while it runs, but without the last step of
-    the set-up, which earlier manuals lack."""
+    """Two founders return with empty disks, first while the third is down. Then they do so while it runs, but without the state
+    `existing`, which the set-up of earlier manuals does not write."""
     survivor, *lost = site.random.sample(site.members, 3)
     since = site.now()
     for member in *lost, survivor:
@@ -109,6 +109,19 @@ def replace_member(site, steps):
         for _ in range(5):
             site.try_write(member)
     replace(site, steps, member)
+
+
+@procedure("replace-as-printed", when=lambda site: site.kind == "init" and len(site.members) >= 3 and site.spare_hosts(), types="replace-member")
+def replace_as_printed(site, steps):
+    """A member loses first its disk, and then its host."""
+    old = site.random.choice(site.members)
+    lose_disk(site, old)
+    steps.printed_instead("prod --replace " + old.name).type()
+    new = old.at(site.random.choice(site.spare_hosts()))
+    reinstall(site, old)
+    steps.printed_instead("prod --replace %s=%s" % (new.name, new.host)).type()
+    site.members[site.members.index(old)] = new
+    update_endpoints(site)
 
 
 def lose_majority(site):

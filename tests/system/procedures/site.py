@@ -13,6 +13,7 @@ from system.week.systemd_machines import attempt, eventually, on, reboot, sh, ss
 
 ADMIN, MACHINE = "10.0.0.100", "10.0.0.11"
 SERVERS = ["10.0.0.%d" % n for n in range(1, 6)]
+SUDO_USER = "ada"
 ACKNOWLEDGED = "/var/lib/acknowledged"
 # The writer names each key after the time of its write, so that an announced loss is a span of keys. All hosts share one clock.
 CLIENTS = {
@@ -57,6 +58,7 @@ class Site:
         self.kind, self.random = kind, random.Random(seed)
         self.env = os.environ
         self.accounts = kind == "init"
+        self.uses_sudo = kind == "init" and size > 1  # for the commands that init prints
         self.has_first_password = True
         self.servers = list(SERVERS)
         scheme = "https" if kind == "init" else "http"

@@ -7,8 +7,8 @@ import shlex
 from typing import Callable
 
 from lib.harness import wait_for
-from lib.procedure import Manual, has_worked
-from system.procedures.site import ADMIN, MACHINE, Member, has_timer
+from lib.procedure import Manual, has_worked, printed_commands
+from system.procedures.site import ADMIN, MACHINE, SUDO_USER, Member, has_timer
 from system.week.systemd_machines import attempt, on, sh, ssh
 
 MANUAL = Manual()
@@ -24,6 +24,7 @@ LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.pee
          (r"m\d", " ", lambda m: m.name)]
 # Each block has a shell of its own, so the variables of a host's shell are kept in this file.
 VARIABLES = "/run/typed-variables"
+WITH_SUDO = 'ssh() { command ssh -l ' + SUDO_USER + ' "$@"; }; SUDO=sudo\n%s || exit\nunset SUDO'
 # These jobs have a procedure of their own for a cluster with plain settings.
 PLAIN = {"give-settings": "give-settings-plain", "old-majority-lost": "old-majority-lost-plain", "old-restore": "old-restore-plain"}
 
@@ -74,9 +75,9 @@ def type_on(host, command):
 class Printed:
     """Runs `copse init WORDS`, and types the commands that it prints on the operator's computer."""
 
-    def __init__(self, site, words):
+    def __init__(self, site, words, same_host=False):
         self.site, self.what = site, "copse init " + words
-        self.left = re.findall(r"^  (?!https:|#)(.*)", sh(self.what), re.M)
+        self.left = printed_commands(sh(self.what), same_host)
         assert self.left, self.what + " prints no command"
 
     def replace(self, old, new):
@@ -90,7 +91,7 @@ class Printed:
 
     def type(self, through=None):
         for command in self.take(through):
-            done = type_here(command)
+            done = type_here(WITH_SUDO % command if self.site.uses_sudo else command)
             self.site.transcript.append("# %s\n%s\n%s" % (self.what, command, "".join("> " + line for line in done.stdout.splitlines(True))))
             assert has_worked(done), "%s: exit status %d of %s" % (self.what, done.returncode, command)
 
@@ -153,10 +154,10 @@ class Steps:
         """For steps that this run does not need, by the words of the page."""
         self.left.difference_update(numbers)
 
-    def printed_instead(self, words):
+    def printed_instead(self, words, same_host=False):
         """For a cluster whose reader runs `copse init WORDS` in place of these steps."""
         self.left.clear()
-        return Printed(self.site, words)
+        return Printed(self.site, words, same_host)
 
     def named(self, phrase):
         """Returns the hosts of a phrase, each with the members that are cast during its turn."""

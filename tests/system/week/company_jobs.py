@@ -1,9 +1,9 @@
 """The jobs of the company that both week.py and soak.py run."""
 import http.client
-import re
 import ssl
 
 from lib.harness import wait_for
+from lib.procedure import printed_commands
 from system.week.company import BACKENDS, MEMBERS, ROOT
 
 
@@ -62,8 +62,8 @@ def replace_a_member(company):
 
 
 def renew_certificates(company):
-    for line in re.findall(r"^  (scp .*)", company.type("copse init prod --renew"), re.M):
-        company.type(line)
+    for line in printed_commands(company.type("copse init prod --renew")):
+        company.type(line, ROOT)
     for name, host in MEMBERS.items():
         new = (company.lan.top / "prod" / name / "cert.pem").read_text()
         wait_for(lambda h=host, n=new: ssl.get_server_certificate((h, 2379)) in n, name + " keeps its old certificate", pause_s=0.3)

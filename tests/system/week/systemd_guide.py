@@ -2,7 +2,7 @@
 import os
 import re
 
-from lib.procedure import Manual
+from lib.procedure import Manual, printed_commands
 from system.week.guide_page import GIT, read_guide, type_guide
 from system.week.systemd_machines import MEMBERS, all_members_are_up, attempt, eventually, mark_this_boot, on, reboot, run_steps, sh, sign_in, ssh, wait_for_the_next_boot, write
 
@@ -164,10 +164,11 @@ def a_machine_takes_at_boot_what_it_has_missed():
     assert "went back" not in on("web1", "journalctl _SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID copse-pull@nginx)")
 
 
-def a_member_that_was_an_open_server_warns():
+def a_host_with_an_open_server_is_refused():
     on("web3", "rm -r /etc/copse && systemctl start copse")
-    sh(re.search(r"^  (ssh .*)", sh("copse init ../other a=10.0.0.13 b=10.0.0.14 c=10.0.0.15"), re.M).group(1))
-    assert "member.alone" in on("web3", "journalctl -u copse")
+    install = printed_commands(sh("copse init ../other a=10.0.0.13 b=10.0.0.14 c=10.0.0.15"))[0]
+    assert "another server" in sh(install, status=1)
+    on("web3", "test ! -e /etc/copse/key.pem && systemctl is-active copse")
 
 
 def all_come_back_after_a_reboot():
@@ -192,6 +193,6 @@ if __name__ == "__main__":
                a_port_that_is_taken_fails_the_trial, nginx_starts_although_a_bad_change_is_stored, the_alert_fires_and_ends,
                nginx_starts_after_a_power_cut_during_a_check, nginx_starts_after_such_a_power_cut_without_servers,
                a_pull_that_is_stopped_goes_back_from_its_trial, a_daemon_that_a_locked_reload_starts_outlives_pull, logs_are_rotated,
-               a_machine_takes_at_boot_what_it_has_missed, a_member_that_was_an_open_server_warns, all_come_back_after_a_reboot,
+               a_machine_takes_at_boot_what_it_has_missed, a_host_with_an_open_server_is_refused, all_come_back_after_a_reboot,
                no_reload_has_waited_for_its_own_unit, a_backup_that_fails_raises_an_alert],
               ("m1", "test1", "web1", "web2", "ops"))

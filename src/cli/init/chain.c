@@ -1,0 +1,93 @@
+#include "cli/init/chain.h"
+
+#include "cli/init/settings.h"
+
+bool chain_is_service(const struct chain *c, const struct planned_member *m)
+{
+    for (size_t i = 0; i < c->members->n; i++) {
+        const struct planned_member *other = &c->members->members[i];
+
+        if (strcmp(other->name, m->name) != 0 && strcmp(other->at.host, m->at.host) == 0)
+            return false;
+    }
+    return !planned_member_is_local(m);
+}
+
+struct buf *chain_add(struct chain *c, const char *text)
+{
+    buf_char(&c->lines, '\0');
+    buf_span(&c->lines, span_of(text));
+    return &c->lines;
+}
+
+void chain_add_url(struct chain *c, const struct planned_member *m, enum member_port port)
+{
+    buf_lit(&c->lines, " '");
+    planned_member_url(&c->lines, m, port);
+    buf_char(&c->lines, '\'');
+}
+
+struct buf *chain_ask(struct chain *c, const struct planned_member *m)
+{
+    chain_add(c, "copse --no-sync --endpoints");
+    chain_add_url(c, m, CLIENT_PORT);
+    return &c->lines;
+}
+
+void chain_start(struct chain *c, const struct planned_member *m)
+{
+    chain_on_host(c, m, "systemctl enable --now copse");
+    if (chain_is_service(c, m))
+        return;
+    settings_path(chain_add(c, "(cd "), c->dir, "", m->name);
+    buf_printf(&c->lines, " && copse serve --config-file copse.yaml) &  # on %s", m->at.host);
+    c->has_manual_step = true;
+}
+
+/* Without -n, ssh would swallow the rest of a script that is piped into a shell. SUDO stays unset
+ * for root, whose host may have no sudo. */
+void chain_on_host(struct chain *c, const struct planned_member *m, const char *command)
+{
+    char quote = strchr(command, '\'') != NULL ? '"' : '\'';
+
+    if (chain_is_service(c, m))
+        buf_printf(chain_add(c, "ssh -n "), "%s $SUDO %c%s%c", m->at.host, quote, command, quote);
+}
+
+void chain_install(struct chain *c, const struct planned_member *m, const char *files,
+                   const char *options)
+{
+    if (!chain_is_service(c, m))
+        return;
+    settings_path(chain_add(c, "tar -chf - -C "), c->dir, "", m->name);
+    buf_printf(&c->lines, " %s | ssh %s $SUDO 'copse service install%s'", files, m->at.host,
+               options);
+}
+
+void chain_by_hand(struct chain *c, const struct planned_member *m, const char *task)
+{
+    if (chain_is_service(c, m))
+        return;
+    buf_printf(chain_add(c, "# "), "%s: %s", m->name, task);
+    c->has_manual_step = true;
+}
+
+void chain_flush(struct chain *c, struct buf *out)
+{
+    if (c->lines.len == 0)
+        return;
+    if (c->has_manual_step)
+        buf_lit(out, "Follow these lines one at a time and in one shell, and stop if a command "
+                     "fails:\n\n");
+    else
+        buf_lit(out, "Paste these commands together. If one fails, correct the cause, and go on "
+                     "from that command in the same shell:\n\n");
+    for (struct span rest = span_from(buf_as_span(&c->lines), 1); rest.len > 0;) {
+        struct span line = span_cut(&rest, '\0');
+
+        buf_printf(out, "  %.*s%s\n", (int)line.len, line.ptr,
+                   rest.len > 0 && !c->has_manual_step ? " &&" : "");
+    }
+    buf_fini(&c->lines);
+    c->has_manual_step = false;
+}
