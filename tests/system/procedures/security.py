@@ -176,7 +176,9 @@ def renew_clients(site):
     before = on(MACHINE, "cat /etc/copse/ca.pem")
     with Steps(site, "renew-clients") as steps:
         steps.cast(texts={"prod": certificates_of(site)})
-        steps.type()
+        steps.type(1)
+        assert on(MACHINE, "cat /etc/copse/ca.pem") == before
+        steps.type(2)
     assert on(MACHINE, "cat /etc/copse/ca.pem.old") == before
     assert on(MACHINE, "cat /etc/copse/ca.pem") == sh("cat %s/ca.pem" % certificates_of(site))
 
