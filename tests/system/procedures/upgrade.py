@@ -14,14 +14,17 @@ def check_settings(outputs, member):
 
 def install(site, steps, archive):
     sh("cp /mnt/%s copse.tar.gz && tar -x -O -f copse.tar.gz --wildcards '*/bin/copse' | sha256sum >expected" % archive)
-    steps.cast(texts={"3 of 3": "{0} of {0}".format(len(site.members))})
+    goes_back = archive != "copse.tar.gz"
+    steps.cast(conditions={"if you go back": goes_back, "unless you go back": not goes_back})
     steps.type(1)
     for member in site.random.sample(site.members, len(site.members)):
         steps.cast(m1=member)
         steps.type(2)
         check_settings(steps.type(3), member)
         steps.type(4, 5)
-    assert "/written" in steps.type(6, 7, 8, 9)[ADMIN]
+    assert "/written" in steps.type(6, 7, 8)[ADMIN]
+    steps.type(9)
+    assert sh("sha256sum </usr/local/bin/copse") == sh("cat expected")
     for host, unit in (MACHINE, "copse-pull@web"), (MACHINE, "copse-register@web"), *((m.host, "copse") for m in site.members):
         assert on(host, "sha256sum </proc/$(systemctl show -P MainPID %s)/exe" % unit) == sh("cat expected"), (host, unit)
 

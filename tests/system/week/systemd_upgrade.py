@@ -71,15 +71,16 @@ def the_old_version_delivers():
 
 def members_are_upgraded_one_at_a_time():
     sh("cp /mnt/copse.tar.gz .")
+    upgrade("admin")
+    sh("copse status --wait 2m")
     for host in MEMBERS:
         upgrade(host)
         runs_the_new_program(host, "copse")
-        all_members_are_up()
+        assert "3 of 3 members up" in sh("copse status --wait 2m")
         sh("copse set /upgraded/%s yes" % host)
 
 
 def the_new_client_tries_a_change_on_the_old_machine():
-    upgrade("admin")
     push("two")
     arrives("two")
 
