@@ -238,7 +238,8 @@ int install_check_next(struct install *in)
         rv = err_wrap(&next->err, "with the new files");
     if (rv == 0)
         rv = check_losses(in);
-    if (rv == 0 && in->kind == INSTALL_FOUNDER && !install_has_server(in->host))
+    if (rv == 0 && in->kind == INSTALL_FOUNDER && !install_has_server(in->host) &&
+        OPTIONS_GIVEN(&next->options, initial_cluster))
         rv = check_founders(next);
     return rv;
 }
