@@ -4,7 +4,8 @@ import os
 import re
 import subprocess
 
-from lib.harness import Skipped, needs, wait_for
+from lib import probes
+from lib.harness import Skipped, wait_for
 
 # KIND is one of the values of KINDS, `say` for a write to standard output or error, `exit` for the end of a thread or process, or
 # `fault` for a call that fail_at_step.c has failed. BEGAN and ENDED are lines of the trace, since calls of threads overlap.
@@ -33,10 +34,11 @@ def strace(output, *options):
 
 
 def needs_tracing():
-    needs("strace")
+    probes.needs_tracing()
     done = subprocess.run([*strace(os.devnull), "true"], capture_output=True, text=True, check=False)
-    if done.returncode != 0 or "PTRACE_" in done.stderr and "not permitted" in done.stderr:
+    if "PTRACE_" in done.stderr and "not permitted" in done.stderr:
         raise Skipped("strace may not trace here: " + done.stderr.strip().rpartition("\n")[2])
+    assert done.returncode == 0, done
 
 
 def unescape(text):

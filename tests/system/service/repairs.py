@@ -7,7 +7,8 @@ import shutil
 import sys
 
 from hosts import addresses, listed, run_on_hosts, wait_until_whole
-from lib.harness import Skipped, wait_for
+from lib.harness import wait_for
+from lib.probes import needs_slow_links
 from lib.released_program import released_program
 
 
@@ -155,8 +156,8 @@ def test_a_join_at_an_old_address_waits_for_all_data(site):
         m1.until("set /large/%d <%s" % (number, value))
     m1.until("set /k second")
     site.server().paste(m3.refuses("join " + m1.address, "member remove"))
-    if site.lan.sh("tc qdisc add dev %s root tbf rate 16mbit burst 64k limit 8m" % m3.machine.port).returncode != 0:
-        raise Skipped("this system cannot slow a link down")
+    needs_slow_links()
+    site.lan.must("tc qdisc add dev %s root tbf rate 16mbit burst 64k limit 8m" % m3.machine.port)
     m3.must("copse service join %s && grep -r second /var/lib/copse/member" % m1.address)  # a get would wait for the data
 
 
