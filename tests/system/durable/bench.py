@@ -41,8 +41,8 @@ class Traced(Member):
 
 class Bench(contextlib.AbstractContextManager):
     """The program runs in HOME, and only the calls for files in HOME count. SEEN has the calls and claims so far, such as
-    `rename FROM TO` and `vote`, so that a test can show that it has reached them."""
-    member = Traced
+    `rename FROM TO` and `vote`, so that a test can show that it has reached them. PREFIX has words to put before strace."""
+    member, prefix = Traced, ()
 
     def __init__(self):
         self.top = pathlib.Path(tempfile.mkdtemp(prefix="copse-test-")).resolve()
@@ -83,8 +83,8 @@ class Bench(contextlib.AbstractContextManager):
     def run_once(self, words, options):
         """Returns the exit status, all output and the calls."""
         disk = self.model()
-        with subprocess.Popen([*strace(self.trace, *options), *words], cwd=self.home, env=environment(), stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
+        with subprocess.Popen([*self.prefix, *strace(self.trace, *options), *words], cwd=self.home, env=environment(),
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
             try:
                 output = process.communicate(timeout=PATIENCE_S)[0]
             finally:

@@ -44,6 +44,7 @@ EXCEPTIONS = [
     (r"dest/.*", {PART}, "a tree that is changed file by file is one step, which the marks can undo"),
     (r"(dest|\.dest\.copse/new/dest)(/.*)?", {PUBLIC}, "delivered files follow the umask, or --mode"),
     (r"cluster(/m\d)?|.*/(ca\.pem|cert\.pem|service\.env|members)\.new", {PUBLIC}, "the service must read them, and they hold no secret"),
+    (r"etc/copse/more", {PUBLIC}, "the service must enter it, and each file in it has its own mode"),
     (r"(url|index)\.new", {PUBLIC}, "other programs read these, and they hold no secret"),
 ]
 

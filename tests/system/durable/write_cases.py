@@ -3,9 +3,12 @@ import hashlib
 import os
 
 from lib.cluster import FAST
+from lib.harness import needs
 from lib.member import Member, copse, free_url
+from lib.probes import needs_mounts
 from system.admin.etcd_samples import unpack
 from system.durable.claims import SEGMENT_HEAD_BYTES
+from system.durable.service_host import link_settings, make_host, prepare_install
 from system.pull.machine import Machine
 
 COPSE = os.environ["COPSE"]
@@ -178,6 +181,18 @@ def test_init(bench):
     bench.run(COPSE, "init", "--renew", "cluster")
     bench.run(COPSE, "init", "cluster", "--rebuild", "m2=127.0.0.3")
     bench.has_seen("create cluster", "create cluster/m2", "create cluster/admin/ca-key.pem.new")
+
+
+def test_service_install(bench):
+    needs("ip")
+    needs_mounts(["unshare", "-rmn"])
+    path, mounts = make_host(bench.top)
+    link_settings(bench.top / "etc", bench.home)
+    script = 'ip link set lo up && %s && exec "$@" <%s' % (mounts, prepare_install(bench))
+    bench.prefix = "env", "PATH=" + path, "unshare", "-rmn", "sh", "-c", script, "-"
+    bench.run(COPSE, "service", "install")
+    bench.has_seen("rename etc/default/.copse-draft etc/default/copse", "rename etc/copse/.copse-draft etc/copse/key.pem",
+                   "link etc/copse/key.pem " + files_of(bench, "etc/copse/key.pem.old-*")[0], "create etc/copse/more")
 
 
 def test_index_file(bench):

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # suites: slow
 """What `copse service` does to the disk: the rules of durable/disk.py hold, each failed write is reported, and after a kill at any
-step the same command finishes the job. This process is the host. Its systemctl starts no server, so that many runs are cheap."""
+step the same command finishes the job. This process is the host of durable/service_host.py."""
 import errno
 import itertools
 import os
@@ -16,23 +16,11 @@ import tempfile
 from lib.harness import PATIENCE_S, Skipped, run
 from lib.member import Member, copse, environment
 from lib.own_network import own_network
+from lib.probes import needs_mounts
 from system.durable import fail_at_step
 from system.durable.bench import Bench
+from system.durable.service_host import COPSE, link_settings, make_host, prepare_install
 from system.durable.system_calls import needs_tracing
-
-COPSE = os.path.abspath(os.environ["COPSE"])
-SYSTEMCTL = """#!/bin/sh -e
-case $* in
-show*FragmentPath*) echo FragmentPath=/etc/copse.service ;;
-show*copse-helper.service) echo "ExecStart={ path=$PROGRAM ; argv[]=$PROGRAM serve ; ignore_errors=no }" ;;
-show*) [ ! -e /etc/systemd/system/runs ] || echo ActiveState=active ;;
-'start copse-helper.service')
-    file=$(sed -n 's/^EnvironmentFile=-*//p' /run/systemd/system/copse-helper.service)
-    set -a; . "$file"; COPSE_SERVICE_HELPER=settings exec "$PROGRAM" serve >/run/copse-service/report ;;
-'start --no-block copse.service') : >/etc/systemd/system/runs ;;
-disable*) rm -f /etc/systemd/system/runs ;;
-esac
-"""
 
 
 def prepare(bench, has_wal_dir):
@@ -42,11 +30,7 @@ def prepare(bench, has_wal_dir):
         m.ctl("set", "/k", "first")
         m.ctl("backup", str(bench.top / "backup"))
         m.ctl("set", "/k", "second")
-    for name in "default", "systemd":
-        (bench.home / "etc" / name).mkdir(parents=True)
-        pathlib.Path("/etc", name).unlink(missing_ok=True)
-        pathlib.Path("/etc", name).symlink_to(bench.home / "etc" / name)
-    os.makedirs("/etc/systemd/system/multi-user.target.wants")
+    link_settings(pathlib.Path("/etc"), bench.home)
     pathlib.Path("/etc/default/copse").write_text("COPSE_NAME=data\nCOPSE_DATA_DIR=%s\nCOPSE_INITIAL_ADVERTISE_PEER_URLS=%s\n%s" % (
         m.data, m.peer, "COPSE_WAL_DIR=%s/wal-dir\n" % bench.home if has_wal_dir else ""), encoding="ascii")
     return COPSE, "service", "restore", str(bench.top / "backup")
@@ -74,13 +58,18 @@ def test_all_is_synced_in_order(_):
             check_restored(bench.home)
 
 
-def steps_of(bench, words, library, errnum):
+def run_with(words, env, input_file=os.devnull):
+    with open(input_file, "rb") as stdin:
+        return subprocess.run(words, env=env, stdin=stdin, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+
+
+def steps_of(bench, words, library, errnum, input_file=os.devnull):
     """Runs WORDS from the same files, with a fault at each step in turn. Yields the results, but only one for a repeated call."""
     shutil.copytree(bench.home, bench.top / "before", symlinks=True)
     calls, previous = "[!u]*" if errnum else "*", None  # a leftover that cannot be unlinked does no harm
     for step in itertools.count(1):
         faulty = environment(LD_PRELOAD=library, STEPS="%s %s/*" % (calls, bench.home), STEP=str(step), STEP_ERRNO=str(errnum))
-        done = subprocess.run(words, env=faulty, capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        done = run_with(words, faulty, input_file)
         if "step: " not in done.stderr:
             assert done.returncode == 0 and step > 20, (step, done)
             return
@@ -92,7 +81,7 @@ def steps_of(bench, words, library, errnum):
 
 
 def finishes(bench, words, first):
-    again = subprocess.run(words, env=environment(), capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+    again = run_with(words, environment())
     try:
         assert again.returncode == 0
         check_restored(bench.home)
@@ -116,20 +105,29 @@ def test_a_failed_write_is_reported_and_can_be_repeated(library):
             finishes(bench, words, done)
 
 
+def test_an_install_finishes_after_a_kill(library):
+    with Bench() as bench:
+        link_settings(pathlib.Path("/etc"), bench.home)
+        words, archive = (COPSE, "service", "install"), prepare_install(bench)
+        variables = bench.home / "etc/default/copse"
+        wanted = "#" + variables.read_text() + "COPSE_INITIAL_CLUSTER_STATE=existing\n"
+        for done in steps_of(bench, words, library, 0, archive):
+            assert done.returncode == -signal.SIGKILL
+            assert variables.read_text() == wanted or not os.path.exists("/etc/copse/copse.yaml"), "the host could found a cluster"
+            again = run_with(words, environment(), archive)
+            assert again.returncode == 0 and variables.read_text() == wanted, (done, again)
+            subprocess.run(["diff", "-r", "-x", "key.pem.old-*", bench.top / "prod/m1", "/etc/copse/"], check=True)
+            assert {path.read_text() for path in bench.home.glob("etc/copse/key.pem.old-*")} == {"the old key"}
+
+
 def main():
     needs_tracing()
     with fail_at_step.compiled() as library, tempfile.TemporaryDirectory() as scratch:
-        top = pathlib.Path(scratch)
-        for name in "bin", "etc", "run/systemd/system":
-            (top / name).mkdir(parents=True)
-        shutil.copy("/etc/ld.so.cache", top / "etc")
-        (top / "etc/copse.service").write_text("[Service]\nEnvironmentFile=-/etc/default/copse\n")
-        (top / "bin/systemctl").write_text(SYSTEMCTL)
-        (top / "bin/systemctl").chmod(0o755)
-        os.environ.update(PATH="%s/bin:%s" % (top, os.environ["PATH"]), PROGRAM=COPSE)
-        mounts = "mount --bind %s/etc /etc && mount --bind %s/run /run" % (top, top)
-        if not own_network(scratch) or subprocess.run(mounts, shell=True, check=False).returncode != 0:
-            raise Skipped("the system allows no mounts of our own")
+        os.environ["PATH"], mounts = make_host(pathlib.Path(scratch))
+        if not own_network(scratch):
+            raise Skipped("the system allows no network of our own")
+        needs_mounts(["unshare", "-m"])
+        subprocess.run(mounts, shell=True, check=True)
         return run(args=[library])
 
 

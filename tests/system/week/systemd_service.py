@@ -41,8 +41,7 @@ def hosts_are_installed():
 def five_members_with_host_names():
     sh("copse init prod " + " ".join("%s=%s" % (host, host) for host in FIVE))
     for host in FIVE:
-        sh("scp -rp prod/%s/* %s:/etc/copse/" % (host, host))
-        on(host, "systemctl enable --now copse")
+        sh("tar -chf - -C prod/%s . | ssh %s copse service install --new-cluster" % (host, host))
     eventually(AS_ROOT + "copse set /k first && copse status | grep '^5 of 5' && copse backup backup.jsonl && copse set /k second")
     for host in FIVE:
         sh("scp backup.jsonl %s:" % host)
@@ -210,6 +209,57 @@ def commands_are_killed():
     clean("m1", "m2")
 
 
+def send_files(directory):
+    sh("tar -chf - -C %s/m1 . | ssh m1 'cat >m1.tar'" % directory)
+
+
+def the_service_can_read_its_installed_files():
+    sh("umask 077; copse init own m1=10.0.0.1; mkdir own/m1/cas; cp own/ca.pem own/m1/cas/; "
+       "sed -i 's|: ca.pem|: cas/ca.pem|' own/m1/copse.yaml")
+    send_files("own")
+    on("m1", "rm -r /etc/copse; umask 077; copse service install --new-cluster <m1.tar")
+    assert on("m1", "cd /etc/copse; stat -c %U:%G:%a key.pem copse.yaml service.env cas/ca.pem").split() == [
+        "copse:root:600", "copse:root:600", "root:root:644", "root:copse:640"]
+    sh(". own/admin/env && copse status --wait 2m && copse init own --renew")
+    assert "m1 uses this certificate" in sh("tar -chf - -C own/m1 cert.pem ca.pem | ssh m1 copse service install")
+    send_files("own")
+
+
+def an_install_checks_the_new_files_or_refuses():
+    def state():
+        return on("m1", "systemctl show -P MainPID copse; find /etc/copse /etc/default -type f | sort | xargs sha256sum; findmnt /etc/copse || :")
+
+    before = state()
+    sh("cp -a own bad && echo 'log-outputs: /var/tmp/logs/copse.log' >>bad/m1/copse.yaml")
+    on("m1", "install -d -o copse /var/tmp/logs")  # only the sandbox hides it
+    assert "/var/tmp/logs" in sh("tar -chf - -C bad/m1 . | ssh m1 copse service install", status=1)
+    assert "by hand" in on("m1", "! setpriv --bounding-set -sys_admin copse service install <m1.tar")
+    drop_in("m1", "BindPaths=/srv/other:/etc/copse")
+    on("m1", "cp -a /etc/copse /srv/other")
+    refuses("m1", "install <m1.tar", "by hand")
+    drop_in("m1", "ReadOnlyPaths=/etc/copse", "ConfigurationDirectory=copse")
+    on("m1", "copse service install <m1.tar && rm -r /srv/other")
+    assert state() == before
+
+
+def an_install_mends_a_unit_that_keeps_failing():
+    on("m1", "rm /etc/copse/copse.yaml; ! systemctl restart copse")
+    refuses("m1", "install <m1.tar", "add --overwrite")
+    on("m1", "copse service install --overwrite <m1.tar")
+    sh(". own/admin/env && copse status --wait 2m")
+    clean("m1")
+
+
+def a_founding_is_killed():
+    write("m1", "/etc/default/copse", "COPSE_NAME=old\nCOPSE_ADDRESS=10.0.0.1\nCOPSE_JOIN=10.0.0.8,\\\n10.0.0.9\n")
+    killed_until_done("m1", "install --new-cluster <m1.tar", "m1 runs at")
+    reboot("m1")
+    sh(". own/admin/env && copse status --wait 2m")
+    on("m1", "systemctl stop copse && rm -r /var/lib/copse/member && ! systemctl start copse")
+    refuses("m1", "install --new-cluster <m1.tar", "only for the first start")
+    clean("m1")
+
+
 def the_socket_comes_back():
     on("m1", "systemctl enable --now copse.socket && copse set /k first && copse backup backup.jsonl")
     assert "enable --now copse.socket copse" in on("m1", "copse service disable")
@@ -264,7 +314,9 @@ def another_program_or_a_hook_never_runs():
 
 
 if __name__ == "__main__":
-    run_steps([hosts_are_installed, the_only_copy_is_kept, data_of_root_is_refused_before_any_change, drop_ins_are_read_as_systemd_does,
+    run_steps([hosts_are_installed, the_service_can_read_its_installed_files, an_install_checks_the_new_files_or_refuses,
+               an_install_mends_a_unit_that_keeps_failing, a_founding_is_killed,
+               the_only_copy_is_kept, data_of_root_is_refused_before_any_change, drop_ins_are_read_as_systemd_does,
                units_that_were_enabled_by_their_paths_stay, joins_and_restores_follow_each_other,
                five_members_with_host_names, two_members_with_ipv6, commands_are_killed, the_socket_comes_back,
                planted_links_get_nothing_of_root, a_failed_start_is_reported, damaged_data_in_a_restart_loop_is_replaced,
