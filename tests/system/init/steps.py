@@ -297,7 +297,7 @@ def test_a_procedure_that_stops_a_member_first_checks_the_others(_):
     for name, (_page, steps) in MANUAL.procedures.items():
         stops = re.search(r"service disable|systemctl (stop|(try-)?restart|disable --now) copse(?![-\w])", commands_of(steps))
         if stops and name not in stop_all | only_member | no_member:
-            assert "copse status" in steps[0].blocks[0].command, name
+            assert "copse status" in commands_of(steps[:1])[:stops.start()], name
             checked.append(name)
     assert {"replace-member", "move-member", "peer-tls"} <= set(checked), checked
 
