@@ -48,6 +48,8 @@ const struct content *includes_find_full_path(const struct files *files, struct 
     buf_span(&prefix, span_trim_end(directory, "/"));
     buf_char(&prefix, '/');
     for (const struct content *node = top + 1; node < top + top->count && found == NULL; node++) {
+        if (!span_contains(node->value, buf_as_span(&prefix))) /* much quicker than line by line */
+            continue;
         for (struct span rest = node->value; rest.len > 0 && found == NULL;) {
             if (line_includes(span_cut(&rest, '\n'), buf_as_span(&prefix), files->spared))
                 found = node;
