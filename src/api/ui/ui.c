@@ -14,6 +14,7 @@
     X(ui_figures_js, "figures.js", API_TYPE_PAGE_SCRIPT)                                           \
     X(ui_keys_js, "keys.js", API_TYPE_PAGE_SCRIPT)                                                 \
     X(ui_tree_js, "tree.js", API_TYPE_PAGE_SCRIPT)                                                 \
+    X(ui_differences_js, "differences.js", API_TYPE_PAGE_SCRIPT)                                   \
     X(ui_editor_js, "editor.js", API_TYPE_PAGE_SCRIPT)                                             \
     X(ui_files_js, "files.js", API_TYPE_PAGE_SCRIPT)                                               \
     X(ui_history_js, "history.js", API_TYPE_PAGE_SCRIPT)                                           \

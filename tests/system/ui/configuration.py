@@ -127,7 +127,7 @@ def test_a_mistake_is_restored():
             put(server, "/app/conf", "a\nport 8080\nb\nc\nd\n")
             server.ask("DELETE", "/v2/keys/app/db?recursive=true")
             page.wait_text("· annUndo this deletionGo back to just after this deletiondeleted /app/db/ (1 key)")
-            page.wait_text("- port 80\n+ port 8080\n+ d\n")
+            page.wait_text("- port 80\n+ port 8080\n  b\n  c\n+ d\n")
             look_at(page, "history")
             page.run("document.querySelector('button.older').click()")
             page.wait_text("+ count 0.")
@@ -197,7 +197,7 @@ def test_a_transaction_is_one_change():
         write({"conf": "a\nport 81\nb\nc\nd\n", "db/host": "db2"}, message="a1b2c3 new backend port")
         later = write({"name": "shop"})
         with Tab(server, "#/web") as page:
-            page.wait_text("a1b2c3 new backend portchanged /web/conf- port 80\n+ port 81\nchanged /web/db/host- db1+ db2")
+            page.wait_text("a1b2c3 new backend portchanged /web/conf  a\n- port 80\n+ port 81\n  b\n  c\nchanged /web/db/host- db1+ db2")
             page.wait_text("Valuesconfa\nport 81\nb …db/hostdb2nameshopzones/00zone 0.")
             page.wait_text("These are the first 50 keys.")
             assert page.run("document.querySelectorAll('.transaction').length") == 4
@@ -215,7 +215,7 @@ def test_a_transaction_is_one_change():
             page.type("wrong port")
             look_at(page, "undo")
             page.press("Enter")
-            page.wait_text("wrong portchanged /web/conf- port 81")
+            page.wait_text("wrong portchanged /web/conf  a\n- port 81")
             assert (server.get("/web/db/host"), server.get("/web/name")) == ("db1", "shop")
             press("restore", 3)
             page.wait_text("at index %d? 1 to write" % good)

@@ -1,8 +1,8 @@
 /* The editor of a value. Save never overwrites a change by somebody else. */
 import {VALUE_LENGTH, WAITING, address, el, json, markLineEnd, timeText} from './base.js';
 import {confirmed, writeIfUnchanged} from './consent.js';
+import {differences} from './differences.js';
 import {isSaveKey} from './gestures.js';
-import {differences} from './history.js';
 import {parsePath, parseTtl} from './input.js';
 import {formatJson, jsonWarning} from './json_text.js';
 import {pullersSection} from './rollout.js';
@@ -143,8 +143,7 @@ export function newEditor(key, seen, close) {
 	}
 
 	function drawDiff() {
-		const lines = differences({node: {value: typedValue()}, prevNode: conflict.now});
-		diff.replaceChildren(lines || 'The texts are equal.');
+		diff.replaceChildren(differences(conflict.now?.value, typedValue()) || 'The texts are equal.');
 	}
 
 	/* Each conflict gets a new button, which no second click or key reaches. */

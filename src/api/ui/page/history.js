@@ -1,7 +1,7 @@
 /* The changes of a key or directory, and the way back. */
-import {actionButton, address, ask, count, duration, el, isLineWithEnd, json, markLineEnd, refreshedSection, size, withRetry} from './base.js';
+import {actionButton, address, ask, count, duration, el, json, refreshedSection, size, withRetry} from './base.js';
+import {differences} from './differences.js';
 import {parseTime} from './input.js';
-import {lineDiff} from './line_diff.js';
 import {mayWriteInside, rights} from './rights.js';
 import {markPlace} from './running.js';
 import {isRemoval, isWithin} from './tree.js';
@@ -9,8 +9,6 @@ import {isRemoval, isWithin} from './tree.js';
 const PAGE_CHANGES = 20;
 const MORE_CHANGES = 100; // of one transaction, at a time
 const MESSAGE_BYTES_MAX = 1024;
-const LINES_MAX = 40; // of one change
-const LINE_LENGTH = 500;
 const PREVIEW_CHANGES = 100;
 
 const historyOf = key => address(key, 'history');
@@ -18,15 +16,6 @@ const historyOf = key => address(key, 'history');
 /* The rules at, above and below KEY, or none if the server does not tell. */
 export const readRules = key =>
 	json(`${historyOf(key)}?keys&limit=1`, {quiet: true}).then(page => page.rules, () => []);
-
-export function differences({node, prevNode}) {
-	if ([node.value, prevNode?.value].some(value => value?.includes('\ufffd'))) return el('p.hint', 'binary value');
-	const lines = lineDiff(prevNode?.value, node.value);
-	const show = ([sign, line]) => el(sign === '+' ? 'ins' : 'del', `${sign} `,
-		...markLineEnd(line.length > LINE_LENGTH ? `${line.slice(0, LINE_LENGTH)}…` : line, isLineWithEnd((sign === '+' ? node : prevNode).value)));
-	return lines.length > 0 && el('div.diff', ...lines.slice(0, LINES_MAX).map(show),
-		lines.length > LINES_MAX && el('span.hint', `and ${count(lines.length - LINES_MAX, 'more line')}`));
-}
 
 /* The API names how a write was asked for, such as compareAndSwap. The page says what it does to the key. */
 function verbOf(change) {
@@ -40,7 +29,7 @@ const summary = change => el('span.name', `${verbOf(change)}${change.time ? 'd' 
 
 const indexOf = change => change.node.modifiedIndex;
 const origin = (change, index) => [`index ${index}`, new Date(change.time).toLocaleString(), change.user].filter(Boolean).join(' · ');
-const drawEffect = change => el('div.change', summary(change), differences(change));
+const drawEffect = change => el('div.change', summary(change), differences(change.prevNode?.value, change.node.value));
 const readChanges = (key, before, limit) => json(`${historyOf(key)}?hidden&limit=${limit}&before=${before}`, {quiet: true});
 
 /* A move deletes its source last. So if it goes on after the change UNDONE, its source lies outside KEY. */
@@ -58,7 +47,7 @@ async function rollBack(key, query, question, verb) {
 	const warning = plan.undone && await moveWarning(key, plan.undone);
 	if (!isStillHere()) return;
 	const total = plan.written + plan.deleted, shown = plan.changes.slice(0, PREVIEW_CHANGES);
-	const message = el('input', {placeholder: 'Message (optional)', ariaLabel: 'Message', hidden: total === 0});
+	const message = el('input', {placeholder: 'Message (optional)', ariaLabel: 'Message', autofocus: true, hidden: total === 0});
 	const write = async () => {
 		if (new Blob([message.value]).size > MESSAGE_BYTES_MAX) throw new Error(`A message can have ${MESSAGE_BYTES_MAX} bytes at most.`);
 		const body = message.value ? new URLSearchParams({message: message.value}) : undefined;

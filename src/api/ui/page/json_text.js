@@ -10,7 +10,10 @@ function fault(text) {
 	}
 }
 
-const isDocument = text => /^\s*[[{]/.test(text) && !fault(text);
+export const isDocument = text => /^\s*[[{]/.test(text) && !fault(text);
+
+/* The kinds of white space between the items of a document. */
+export const spacingOf = text => [...new Set(text.replace(/"(?:[^"\\]|\\.)*"/g, '0').match(/(?<=[,:])\s*|\s+/g))].sort().join();
 
 /* A warning if BEFORE is a JSON object or list and AFTER is not JSON. Otherwise ''. */
 export function jsonWarning(before, after) {

@@ -1,31 +1,35 @@
-/* The lines in which two texts differ. */
+/* The lines in which two texts differ, by the algorithm of Myers. */
 
-const PAIRS_MAX = 1e6; // beyond that, all lines from the first difference to the last count as changed
+const STEPS_MAX = 1e6; // beyond that, all remaining lines count as changed
 
-const linesOf = text => text?.match(/[^\n]*\n|[^\n]+/g) ?? [];
-
-/* Returns [sign, line] for each removed and each added line. */
-export function lineDiff(before, after) {
-	let a = linesOf(before), b = linesOf(after), head = 0, tail = 0;
-	const shorter = Math.min(a.length, b.length), result = [];
-	while (head < shorter && a[head] === b[head]) head++;
-	while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
-	[a, b] = [a, b].map(lines => lines.slice(head, lines.length - tail));
-
-	let i = 0, k = 0;
-	if (b.length && a.length * b.length <= PAIRS_MAX) {
-		/* The length of the longest common subsequence from a[row] and b[column] on. */
-		const common = Array.from({length: a.length + 1}, () => new Uint16Array(b.length + 1));
-		for (let row = a.length - 1; row >= 0; row--) {
-			for (let column = b.length - 1; column >= 0; column--) {
-				common[row][column] = a[row] === b[column] ? common[row + 1][column + 1] + 1
-					: Math.max(common[row + 1][column], common[row][column + 1]);
-			}
-		}
-		while (i < a.length && k < b.length) {
-			if (a[i] === b[k]) [i, k] = [i + 1, k + 1];
-			else result.push(common[i + 1][k] >= common[i][k + 1] ? ['-', a[i++]] : ['+', b[k++]]);
-		}
+/* A path has come to a[i] and b[k]. It extends the path `from` by one removed or added line, and then by `equal` lines. */
+function shortestPath(a, b) {
+	const extend = (from, i, k) => {
+		const start = i;
+		for (; i < a.length && a[i] === b[k]; i++) k++;
+		steps += 1 + i - start;
+		return {from, i, k, equal: i - start};
+	};
+	let steps = 0, paths = [extend(null, 0, 0)];
+	for (;;) {
+		const best = paths.reduce((one, other) => (other.i + other.k > one.i + one.k ? other : one));
+		if (best.i + best.k === a.length + b.length || steps > STEPS_MAX + best.i) return best;
+		paths = [...paths, null].map((path, n, all) => {
+			const left = all[n - 1];
+			return !left || path?.i >= left.i ? extend(path, path.i + 1, path.k) : extend(left, left.i, left.k + 1);
+		}).filter(({i, k}) => i <= a.length && k <= b.length);
 	}
-	return result.concat(a.slice(i).map(line => ['-', line]), b.slice(k).map(line => ['+', line]));
+}
+
+/* Returns the places where the lists A and B differ. Each has the lines `removed` from a[i] on, and those `added` from b[k] on. */
+export function lineDiff(a, b) {
+	const places = [];
+	let endA = a.length, endB = b.length;
+	for (let path = shortestPath(a, b); path; path = path.from) {
+		const {from, i, k, equal} = path;
+		if (from && !equal) continue;
+		if (i < endA || k < endB) places.push({i, k, removed: a.slice(i, endA), added: b.slice(k, endB)});
+		[endA, endB] = [i - equal, k - equal];
+	}
+	return places.reverse();
 }

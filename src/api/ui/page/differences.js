@@ -1,0 +1,76 @@
+/* Shows how two values differ. People overwrite and undo by this, so different values must never look the same. */
+import {VALUE_LENGTH, count, el, isLineWithEnd, markLineEnd} from './base.js';
+import {indentJson, isDocument, spacingOf} from './json_text.js';
+import {lineDiff} from './line_diff.js';
+
+const CHANGED_LINES_MAX = 40;
+const CONTEXT_LINES = 2;
+const LINE_LENGTH = 500;
+const CONTEXT_LENGTH = 80; // before and after the change in a longer line
+const UNSEEN = /[\s\p{C}\p{DI}]/gu;
+const SYMBOLS = {' ': '·', '\t': '→', '\n': '↵', '\r': '<CR>'};
+
+const linesOf = text => text?.match(/[^\n]*\n|[^\n]+/g) ?? [];
+const shorten = (text, length) => (text.length > length ? `${text.slice(0, length / 2)}…${text.slice(-length / 2)}` : text);
+const lookOf = text => text.normalize().replace(UNSEEN, '');
+const symbolOf = character => SYMBOLS[character] ?? `<U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}>`;
+
+/* LINE differs from OTHER between `start` and `end`, which split no surrogate pair. */
+function compare(line, other) {
+	const extra = other.length - line.length;
+	let start = 0, end = line.length;
+	while (start < end && line[start] === other[start]) start++;
+	while (Math.min(end, end + extra) > start && line[end - 1] === other[end + extra - 1]) end--;
+	if (line.codePointAt(start - 1) > 0xffff) start--;
+	if (line.codePointAt(end - 1) > 0xffff) end++;
+	return {start, end, other};
+}
+
+/* Marks where LINE differs from the most similar of OTHERS. */
+function markChange(line, others, marksEnd) {
+	const show = text => markLineEnd(text, marksEnd && text.endsWith('\n'));
+	if (others.length === 0) return show(shorten(line, LINE_LENGTH));
+	const [{start, end, other}] = others.slice(0, CHANGED_LINES_MAX).map(text => compare(line, text))
+		.sort((x, y) => (x.end - x.start) - (y.end - y.start));
+	const context = text => show(line.length > LINE_LENGTH ? shorten(text, CONTEXT_LENGTH) : text);
+	let change = shorten(line.slice(start, end), LINE_LENGTH);
+	if (lookOf(line) === lookOf(other)) change = change.replace(UNSEEN, symbolOf).replace(/\p{M}/gu, symbolOf);
+	return [...context(line.slice(0, start)), el('mark', ...show(change)), ...context(line.slice(end))];
+}
+
+/* A removed line has its old number, and all others have their new one. */
+function drawLines(before, after) {
+	const lines = linesOf(after), places = lineDiff(linesOf(before), lines), rows = [];
+	let room = CHANGED_LINES_MAX, next = 0; // the first of LINES that is not drawn
+	const addRow = (kind, index, ...content) => {
+		rows.push(el(kind, ...content));
+		rows.at(-1).dataset.line = index + 1;
+	};
+	const addContext = end => {
+		for (; next < end; next++) addRow('div.hint', next, `  ${shorten(lines[next], LINE_LENGTH)}`);
+	};
+	const addChanged = (kind, sign, first, changed, others, value) => changed.forEach((line, n) => {
+		if (room-- > 0) addRow(kind, first + n, sign, ...markChange(line, others, isLineWithEnd(value)));
+	});
+	places.forEach(({i, k, removed, added}, n) => {
+		if (room > 0 && n > 0 && next < k - CONTEXT_LINES) rows.push(el('hr'));
+		next = Math.max(next, k - CONTEXT_LINES);
+		if (room > 0) addContext(k);
+		addChanged('del', '- ', i, removed, added, before);
+		addChanged('ins', '+ ', k, added, removed, after);
+		next = k + added.length;
+		if (room >= 0) addContext(Math.min(next + CONTEXT_LINES, places[n + 1]?.k ?? lines.length));
+	});
+	return rows.length > 0 && el('div.diff', ...rows, room < 0 && el('span.hint', `and ${count(-room, 'more line')}`));
+}
+
+/* Returns false if the values are equal. JSON on one line is compared as the panel shows it, unless only its white space differs. */
+export function differences(before, after) {
+	const values = [before, after];
+	if (values.some(value => value?.includes('\ufffd'))) return el('p.hint', 'binary value');
+	const indented = values.every(value => value?.length <= VALUE_LENGTH && isDocument(value)) &&
+		values.some(value => !value.trim().includes('\n')) && drawLines(...values.map(indentJson));
+	if (!indented) return drawLines(before, after);
+	indented.append(el('span.hint', 'Compared as indented JSON.', spacingOf(before) !== spacingOf(after) && ' The white space differs too.'));
+	return indented;
+}

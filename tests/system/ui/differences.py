@@ -1,0 +1,134 @@
+#!/usr/bin/env python3
+# suites: slow
+"""differences.py [TEST...] - how the web page shows a change: in the history, before an undo, and in a conflict."""
+import json
+import random
+import sys
+
+from browser import CTRL
+from tab import Tab, look_at, main, put, retype
+
+from lib.member import Member
+
+ROWS = "(diff => diff && [...diff.children].map(e => (e.dataset.line ?? '') + e.textContent.replace(/\\r?\\n$/, '')))"
+GAP = ""
+AS_JSON = "Compared as indented JSON."
+
+
+def rows_of(page, before, after):
+    """Each row begins with its line number."""
+    return page.run("import('./differences.js').then(module => %s(module.differences(...%s)))" % (ROWS, json.dumps([before, after])))
+
+
+def changes_of(page, before, after):
+    return [row for row in rows_of(page, before, after) if row.lstrip("0123456789").startswith(("-", "+"))]
+
+
+def check_everywhere(name, before, after, rows):
+    def check(place, selector):
+        assert page.wait("%s(document.querySelector('%s .diff'))" % (ROWS, selector)) == rows, place
+        page.run("document.querySelector('%s .diff').scrollIntoView()" % selector)
+        look_at(page, "diff-%s-%s" % (name, place))
+
+    with Member() as server:
+        put(server, "/app/k", before)
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        put(server, "/app/k", after)
+        with Tab(server, "#/app/k") as page:
+            check("history", ".transaction")
+            page.run("document.querySelector('button.edit').click()")
+            retype(page, "textarea", after)
+            put(server, "/app/k", before)
+            page.press("s", CTRL)
+            check("conflict", ".effect")
+        with Tab(server, "#/app") as page:
+            page.click("button.undo")
+            check("undo", "dialog")
+            assert page.run("document.activeElement.ariaLabel") == "Message"
+
+
+def test_json_on_one_line_is_compared_indented():
+    before = json.dumps({"setting_%d" % n: n for n in range(45)})
+    check_everywhere("json", before, before.replace(": 43", ": 8043"), [
+        '43    "setting_41": 41,', '44    "setting_42": 42,', '45-   "setting_43": 43,', '45+   "setting_43": 8043,',
+        '46    "setting_44": 44', "47  }", AS_JSON])
+
+
+def test_a_change_has_line_numbers_and_context():
+    before = "".join("server {\n  name web%d;\n  listen 80;\n}\n" % n for n in range(10))
+    check_everywhere("file", before, "# shop\n" + before.replace("web7;\n  listen 80", "web7;\n  listen 81"), [
+        "1+ # shop", "2  server {", "3    name web0;", GAP,
+        "30  server {", "31    name web7;", "31-   listen 80;", "32+   listen 81;", "33  }", "34  server {"])
+
+
+def test_a_long_line_shows_the_part_that_differs():
+    long, short = "host," * 200, "host," * 8 + "…" + "host," * 8
+    check_everywhere("long", long + "db1," + long, "# new\n" + long + "xy2;" + long,
+                     ["1- " + short + "db1," + short, "1+ # new", "2+ " + short + "xy2;" + short])
+
+
+def test_indenting_hides_no_difference():
+    with Member() as server, Tab(server) as page:
+        for old, new in (("12345678901234567890", "12345678901234567891"), ("1.0", "1"), ("1e3", "1000"), ("0", "-0"),
+                         ('"\\u00e9"', '"é"'), ('"\\/"', '"/"')):
+            assert changes_of(page, '{"a":%s,"a":2}' % old, '{"a":%s,"a":2}' % new) == ['2-   "a": %s,' % old, '2+   "a": %s,' % new]
+        assert changes_of(page, '{"a":1,"a":1}', '{"a":1}') == ['2-   "a": 1,']
+        assert changes_of(page, '{"2":0,"1":0,"z":0}', '{"1":0,"2":0,"z":0}') == ['2-   "2": 0,', '3+   "2": 0,']
+        assert rows_of(page, '["a b"]', '["a  b"]') == ["1  [", '2-   "a b"', '2+   "a ·b"', "3  ]", AS_JSON]
+        assert rows_of(page, "[1,2]", "[1, 2]") == ["1- [1,2]", "1+ [1,·2]"]
+        assert rows_of(page, "[1,2]", "[1,2") == ["1- [1,2]", "1+ [1,2"]
+        assert rows_of(page, "[1,\n2]", "[1,\n3]") == ["1  [1,", "2- 2]", "2+ 3]"]
+        assert rows_of(page, "[1, 2]", "[1, 2, 3]")[-1] == AS_JSON
+        for after in "[1, 3]", "[1,3]\n", "\ufeff[1,3]", "[\n  1,\n  3\n]":
+            assert rows_of(page, "[1,2]", after)[-1] == AS_JSON + " The white space differs too.", after
+
+
+def test_invisible_differences_are_spelled_out():
+    with Member() as server, Tab(server) as page:
+        for before, after, old, new in (("a", "a ", "a", "a·"), ("\ta", "    a", "→a", "····a"), ("a\n", "a\r\n", "a", "a<CR>"),
+                                        ("a", "a\n", "a", "a↵"), ("a b", "a\u00a0b", "a·b", "a<U+00A0>b"), ("a", "\ufeffa", "a", "<U+FEFF>a"),
+                                        ("é", "e\u0301", "é", "e<U+0301>"), ("\U000e0041", "\U000e0042", "<U+E0041>", "<U+E0042>")):
+            assert changes_of(page, "top\n" + before, "top\n" + after) == ["2- " + old, "2+ " + new]
+        assert rows_of(page, "[1]", "[1]") is False
+
+
+def test_large_changes_are_cut():
+    with Member() as server, Tab(server) as page:
+        assert rows_of(page, None, "x" * 500) == ["1+ " + "x" * 500]
+        assert rows_of(page, None, "x" * 501) == ["1+ " + "x" * 250 + "…" + "x" * 250]
+        assert rows_of(page, "end", "x\n" * 40 + "end")[39:] == ["40+ x", "41  end"]
+        assert rows_of(page, "end", "x\n" * 41 + "end")[39:] == ["40+ x", "and 1 more line"]
+        assert rows_of(page, "x\n" * 50000, "y\n" * 50000)[39:] == ["40- x", "and 99,960 more lines"]
+
+
+def test_changes_far_apart_stay_apart():
+    with Member() as server, Tab(server) as page:
+        after = [n for n in range(5000) if n not in (10, 4990)]
+        assert changes_of(page, json.dumps(list(range(5000))), json.dumps(after)) == ["12-   10,", "4992-   4990,"]
+
+
+def common_length(a, b):
+    """The length of the longest common subsequence."""
+    row = [0] * (len(b) + 1)
+    for item in a:
+        above, row = row, [0]
+        for k, other in enumerate(b):
+            row.append(above[k] + 1 if item == other else max(above[k + 1], row[k]))
+    return row[-1]
+
+
+def test_the_fewest_changes_lead_from_one_text_to_the_other():
+    rng = random.Random(1)
+    pairs = [[rng.choices("abcdef"[:2 + n % 5], k=rng.randrange(16)) for _ in range(2)] for n in range(3000)]
+    with Member() as server, Tab(server) as page:
+        results = page.run("import('./line_diff.js').then(module => %s.map(pair => module.lineDiff(...pair)))" % json.dumps(pairs))
+    for (a, b), places in zip(pairs, results, strict=True):
+        patched = list(a)
+        for place in places:
+            patched[place["k"]:place["k"] + len(place["removed"])] = place["added"]
+        assert patched == b, a
+        assert sum(len(place["removed"]) for place in places) == len(a) - common_length(a, b), (a, b)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
