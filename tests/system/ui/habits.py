@@ -261,6 +261,23 @@ def typing_while_saving(p):
     assert p.check() is None
 
 
+def typing_after_a_second_save(p):
+    """A save that waits for another one stores the text of its key press. Later text keeps the editor open."""
+    key, = p.action.effect
+    p.begin()
+    for between, second_key in ("", "s"), (" two", "s"), (" two", "Enter"):
+        retype(p.page, "textarea", "one")
+        p.page.run("net.stop = 'response'")
+        p.page.press("s", CTRL)
+        p.page.wait("net.held.length")
+        p.page.type(between)
+        p.page.press(second_key, CTRL)
+        p.page.type(" thr")
+        p.keys[key] = "one" + between
+        assert p.check() == "Changed since you saved."
+        assert p.page.run("document.querySelector('textarea').value") == p.keys[key] + " thr"
+
+
 def tree_that_scrolls(p):
     """A clicked row stays under the pointer, also at the lower edge, so the click above it chooses its neighbour."""
     fillers = {"app/%s%02d" % (letter, n): "" for letter in "az" for n in range(40)}
@@ -497,9 +514,9 @@ HABITS = (second_click, repeated_key, held_key, tab_and_space, input_method, typ
           colleague_writes, colleague_deletes, colleague_writes_meanwhile, colleague_deletes_meanwhile)
 MORE = {
     "save": (*HABITS, tab_and_space_in_one_line, held_tab_from_elsewhere, saving_and_typing_on, typing_while_saving,
-             selecting_a_word, tree_that_scrolls),
+             typing_after_a_second_save, selecting_a_word, tree_that_scrolls),
     "rename": HABITS,
-    "create": (another_key_while_slow, saving_and_typing_on, typing_while_saving),
+    "create": (another_key_while_slow, saving_and_typing_on, typing_while_saving, typing_after_a_second_save),
     "overwrite": (typing_after_a_conflict, only_the_keyboard, colleague_writes_meanwhile),
     "delete": (held_key, dialog_under_the_pointer, slow_next_key, colleague_writes, tree_that_scrolls),
     "delete_directory": (colleague_adds, colleague_replaces, heartbeat, slow_dialog),

@@ -45,7 +45,7 @@ export function newEditor(key, seen, close) {
 	let keepsTtl = !isNew; // otherwise Save writes what the field says
 	let conflict = null; // has the server's value as `now`
 	let saved = null; // the node that Ctrl+S wrote, while the notice tells of it
-	let nextSaveKey = null; // pressed while Ctrl+S was still saving
+	let nextSave = null; // asked for while Ctrl+S was still saving, with the value of that moment
 	let sent = []; // after a lost response, our own value on the server is no conflict
 
 	if (text.value.includes('\n')) text.setSelectionRange(0, 0); // a file opens at its top
@@ -63,7 +63,7 @@ export function newEditor(key, seen, close) {
 	element.onkeydown = event => {
 		if (event.key !== 'Escape' && !isSaveKey(event)) return;
 		event.preventDefault(); // the key would also answer the dialog that opens
-		if (element.ariaBusy) nextSaveKey = isSaveKey(event) ? event.key : null;
+		if (element.ariaBusy) nextSave = isSaveKey(event) && {value: typedValue(), staysOpen: event.key !== 'Enter'};
 		else if (event.key === 'Escape') cancel();
 		else save(seen, event.key !== 'Enter');
 	};
@@ -98,7 +98,7 @@ export function newEditor(key, seen, close) {
 		hasChanged = value !== typedValue();
 		saved = written;
 		showSaved();
-		if (nextSaveKey && hasChanged) save(seen, nextSaveKey !== 'Enter');
+		if (nextSave && nextSave.value !== value) save(seen, nextSave.staysOpen || nextSave.value !== typedValue(), nextSave.value);
 	}
 
 	async function cancel() {
@@ -106,9 +106,9 @@ export function newEditor(key, seen, close) {
 	}
 
 	/* REPLACED is the value that the user means to replace. If the editor stays open, the text stays writable. */
-	async function save(replaced, staysOpen) {
-		nextSaveKey = null;
-		const value = typedValue(), warning = replaced && jsonWarning(replaced.value, text.value);
+	async function save(replaced, staysOpen, value = typedValue()) {
+		nextSave = null;
+		const warning = replaced && jsonWarning(replaced.value, value);
 		if (warning && !await confirmed(warning, 'Save anyway')) return;
 		saved = null;
 		notice.textContent = WAITING;
