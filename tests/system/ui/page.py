@@ -382,6 +382,38 @@ def test_arrows_reach_every_key():
             page.wait("document.querySelector('[aria-selected=true] .name')?.clientWidth > 30", "a name at level 41 is readable")
 
 
+def delete_chosen(page):
+    page.click("button.danger")
+    page.click("dialog button.danger")
+    page.wait("import('./keys.js').then(keys => !keys.chosenNode() && !document.querySelector('dialog'))")
+
+
+def test_arrows_go_on_from_a_deleted_key():
+    with Member() as server:
+        write_many(server, [request("PUT", "/d/k%02d" % i) for i in range(100)], 8)
+        for deleted, arrow, neighbour in (70, "ArrowDown", 71), (60, "ArrowUp", 59), (99, "ArrowDown", 98):
+            with Tab(server, "#/d/k%d" % deleted) as page:
+                delete_chosen(page)
+                page.press(arrow)
+                assert page.run("location.hash") == "#/d/k%d" % neighbour
+
+
+def test_a_phone_returns_to_its_place_in_the_tree():
+    with Member() as server:
+        write_many(server, [request("PUT", "/d/k%02d" % i) for i in range(100)], 8)
+        with Tab(server, "#/d/k70", width=375) as page:
+            places = []
+            for deletes in False, False, True:
+                if deletes:
+                    delete_chosen(page)
+                page.click(".one a.back")
+                page.wait_text("Values")
+                places.append(page.run("document.getElementById('tree').scrollTop"))
+                assert places[-1] == places[0] > 50 * 28
+                page.click("[id='row/d/k%d']" % (69 - len(places)))
+                page.wait_text("created at index")
+
+
 def test_the_tree_names_only_a_row_that_exists():
     """Only the rows in sight are in the document."""
     active = "document.getElementById('tree').getAttribute('aria-activedescendant')"

@@ -15,6 +15,8 @@ let frame = 0;
 let drawnAt = 0;
 let drawn = ''; // in the panel
 let isLeaving = false; // another key is chosen, but not read yet
+let isReturning = false; // up to a tree that was hidden
+let lastRow = -1; // of the chosen key, also after it is deleted
 const editors = new Map(); // by key: unsaved text stays
 
 function clearPanel() {
@@ -25,6 +27,7 @@ function clearPanel() {
 /* The buttons of the old key must not stay while the new one is read. */
 export function leaveFor(newKey) {
 	isLeaving = newKey !== key;
+	isReturning = !tree.clientHeight && newKey === parentOf(key);
 	if (isLeaving) clearPanel();
 }
 
@@ -41,14 +44,15 @@ export function drawUnsaved() {
 
 export async function showKey(newKey) {
 	isLeaving = false;
-	const near = find(key) ?? top;
+	const near = find(key) ?? top, oldRow = lastRow;
 	for (const id of newKey === key ? [] : editors.keys()) {
 		if (!editors.get(id).isUnsaved()) editors.delete(id);
 	}
 	key = newKey;
+	lastRow = -1;
 	if (key === NEW && !editors.has(NEW)) edit((near.isDir ? withSlash(near) : near.key).replace(/[^/]*$/, ''));
 	drawTree();
-	const y = chosenIndex() * ROW_HEIGHT, rowsInSight = find(key)?.isDir ? 2 : 1; // a directory would look empty in the last row
+	const y = (isReturning && oldRow >= 0 ? oldRow : lastRow) * ROW_HEIGHT, rowsInSight = find(key)?.isDir ? 2 : 1; // a directory would look empty in the last row
 	if (y >= 0) tree.scrollTop = Math.min(Math.max(tree.scrollTop, y + rowsInSight * ROW_HEIGHT - tree.clientHeight), y);
 	editors.get(key)?.field.focus(); // after another screen, it is not drawn again
 	await drawPanel();
@@ -83,7 +87,8 @@ const rowsInSight = () => Math.floor(tree.clientHeight / ROW_HEIGHT);
 
 /* So many rows and pages below the chosen one, or the last. "Show more" reads on. */
 export function nodeBelow(steps, pages = 0) {
-	const i = Math.min(Math.max(chosenIndex() + steps + pages * rowsInSight(), 0), rows.length - 1), {rest} = rows[i] ?? {};
+	const from = find(key) ? chosenIndex() : lastRow - (steps > 0); // the next key has moved up into a deleted row
+	const i = Math.min(Math.max(from + steps + pages * rowsInSight(), 0), rows.length - 1), {rest} = rows[i] ?? {};
 	if (rest) readOn(rest);
 	return rows[rest ? i - 1 : i]?.node;
 }
@@ -95,6 +100,7 @@ const wantedText = () => (filter.value[0] === '/' ? '' : filter.value.toLowerCas
 function drawTree() {
 	frame = 0;
 	rows = listRows(wantedText());
+	if (find(key)) lastRow = chosenIndex();
 	const first = Math.max(Math.floor(tree.scrollTop / ROW_HEIGHT) - 5, 0);
 	const inSight = rows.slice(first, first + rowsInSight() + 11);
 	byId('new-key').hidden = !top.children || rights.write.length === 0;
@@ -152,6 +158,7 @@ async function search(wanted, signal) {
 
 filter.oninput = async () => {
 	const wanted = wantedText();
+	lastRow = -1;
 	searching?.abort();
 	const {signal} = searching = new AbortController();
 	searchNote.textContent = wanted && 'Searching…';
