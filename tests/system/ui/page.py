@@ -55,6 +55,17 @@ def test_rows_follow_the_server():
             page.wait_text("No keys yet")
 
 
+def test_the_count_of_a_directory_follows_the_server():
+    with Member() as server:
+        fill(server)
+        with Tab(server, "#/app") as page:
+            page.wait_text("4 keys")
+            put(server, "/app/far/below", "1")
+            page.wait_text("5 keys")
+            server.ask("DELETE", "/v2/keys/app/motd")
+            page.wait_text("4 keys")
+
+
 def test_keyboard_does_everything():
     with Member() as server:
         fill(server)

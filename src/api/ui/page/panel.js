@@ -82,8 +82,10 @@ async function describeNode(key, node, edit) {
 	}
 	if (!node || node.removed) return [el('h1', key), el('p.hint', 'There is no such key any more.')];
 	if (!node.isDir) return describeValue(node, edit);
+	const readCount = async quiet => count((await readFacts(key, '', {quiet}))?.count ?? 0, 'key');
+	const total = el('span.refreshed', {refresh: async () => total.replaceChildren(await readCount(true))}, await readCount());
 	return [heading(withSlash(node), downloadButton(node), uploadButton(withSlash(node)), ...copyButtons(node), deleteButton(node)),
-		el('p.hint', count((await readFacts(key))?.count ?? 0, 'key'), expiry(node)),
+		el('p.hint', total, expiry(node)),
 		pullersSection(key), rolloutSection(node), valuesSection(node)];
 }
 

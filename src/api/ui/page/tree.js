@@ -149,8 +149,8 @@ export async function readTree() {
 }
 
 /* All but the value; of a directory, also the number of keys. */
-export const readFacts = async (key, moreQuery = '') =>
-	readable(key) && (await json(`${address(readable(key))}?keys&depth=0${moreQuery}`).catch(ifMissing))?.node;
+export const readFacts = async (key, moreQuery = '', options = {}) =>
+	readable(key) && (await json(`${address(readable(key))}?keys&depth=0${moreQuery}`, options).catch(ifMissing))?.node;
 
 /* A refresh is no event. */
 export async function readExpiry(node) {
