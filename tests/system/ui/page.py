@@ -331,6 +331,19 @@ def find(page, text, rows, note=""):
     page.wait("[...document.querySelectorAll('.row')].map(e => e.textContent).join() === " + json.dumps(rows))
 
 
+def test_a_pasted_path_keeps_only_a_space_of_its_name():
+    with Member() as server:
+        for key in "/a/port", "/b/port", "/b/port ":
+            put(server, key, "1")
+        with Tab(server) as page:
+            for pasted, title in ("/a/port ", "/a/port"), ("/b/port ", "/b/port "), ("/a/ ", "/a/"), ("/b/port\u200b\u00a0", "/b/port"):
+                page.wait_text("History")
+                page.click("#filter")
+                page.type(pasted)
+                page.press("Enter")
+                page.wait("document.querySelector('.heading h1')?.textContent === %r" % title)
+
+
 def test_filter_finds_values():
     with Member() as server:
         fill(server)

@@ -2,11 +2,13 @@
 import {byId, ifMissing, session, signIn} from './base.js';
 import {drawPlots, sample} from './figures.js';
 import './gestures.js';
+import {withoutInvisible} from './input.js';
 import {NEW, chosenNode, countDown, draw, drawUnsaved, isEditing, leaveFor, nodeBelow, press, refreshPanel, showKey} from './keys.js';
 import {showFailing, showMachines} from './machines.js';
 import {readStatus, status} from './members.js';
 import {readRights, rights, roots} from './rights.js';
-import {clearTree, find, parentOf, readDirectory, readTree, reveal, startStream, stopStream, stream, top} from './tree.js';
+import {markPlace} from './running.js';
+import {clearTree, find, parentOf, readDirectory, readFacts, readTree, reveal, startStream, stopStream, stream, top} from './tree.js';
 
 const filter = byId('filter'), bar = byId('bar');
 
@@ -105,10 +107,17 @@ byId('tree').onclick = event => {
 	show(node.key);
 };
 
+/* A copied key often brings a space along. Only the server knows whether that is part of its name. */
+async function showPasted(key) {
+	const isStillHere = markPlace(), clean = withoutInvisible(key).trim();
+	const isExact = clean === key || await readFacts(key).catch(() => true);
+	if (isStillHere()) show(isExact ? key : clean);
+}
+
 filter.onkeydown = ({key}) => {
 	if (key !== 'Escape' && key !== 'Enter') return;
 	const isKey = filter.value[0] === '/';
-	if (isKey && key === 'Enter') show(filter.value);
+	if (isKey && key === 'Enter') showPasted(filter.value);
 	if (isKey || key === 'Escape') filter.value = '';
 	byId('tree').focus();
 	filter.oninput();
