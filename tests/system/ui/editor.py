@@ -228,14 +228,21 @@ def test_the_actions_stay_in_one_place():
                 page.wait("document.querySelector('#panel h1')?.textContent === %r" % key)
                 places.append(box_of(page, "button.danger"))
             assert places[0] == places[1] and places[0]["right"] <= width
-        title = box_of(page, "#panel h1")
-        assert places[0]["top"] == title["top"]
-        long = "/production/eu-west-1/payments/database/connection.yaml"
-        put(server, long, "1")
-        go(page, long)
-        page.wait("document.querySelector('#panel h1')?.textContent === %r" % long)
+
+
+def test_a_long_name_moves_nothing():
+    long = "/production/eu-west-1/payments/database/connection.yaml"
+    with Member() as server, Tab(server) as page:
+        for width in 1280, 1366, 1920:
+            page.look(width)
+            places = []
+            for key in "/a", long, "/production/eu-west-1/customers/example-corporation" + long:
+                put(server, key, "1")
+                go(page, key)
+                page.wait("document.querySelector('#panel h1')?.textContent === %r" % key)
+                places.append([box_of(page, part) for part in ("#panel h1", "button.danger", "pre.value")])
+                assert places[-1] == places[0], (width, key)
         look_at(page, "long-title")
-        assert box_of(page, "button.danger") == places[0] and box_of(page, "#panel h1")["height"] == title["height"]
 
 
 def test_rename_and_delete_name_the_machines_that_pull():
