@@ -12,6 +12,7 @@ from system.ui.machine_reports import report, store
 
 FILE = "".join("setting_%d = %s\n" % (n, "value " * (40 if n == 5 else 1)) for n in range(1, 172))
 TEXT, NUMBERS = "document.querySelector('textarea')", "document.querySelector('.numbers')"
+SHOWS_TREE = "document.getElementById('tree').checkVisibility()"
 OFFERS = "[...document.querySelectorAll('#keys :is(button, .button)')].filter(e => e.checkVisibility()).map(e => e.textContent).join()"
 
 
@@ -44,6 +45,41 @@ def test_a_file_fills_the_window_from_its_top():
                 go(page, "members")
                 page.wait_text("Unsaved text: /site/app.conf")
                 look_at(page, "unsaved")
+
+
+def test_a_short_value_is_edited_beside_the_tree():
+    with Member() as server:
+        for key in "/app/debug", "/app/other":
+            put(server, key, "false")
+        with Tab(server, "#/app/debug", width=1280) as page:
+            page.click("button.edit")
+            retype(page, "textarea", "tr")
+            assert page.run(SHOWS_TREE) and box_of(page, "button.main")["bottom"] < 380
+            look_at(page, "short-editor")
+            page.click("[id='row/app/other']")
+            page.wait_text("Unsaved text: /app/debug")
+            page.click("button.edit")
+            page.click("[id='row/app/other']")
+            page.press("Delete")
+            assert page.run("document.activeElement === " + TEXT)
+            page.click("[id='row/app/other']")
+            page.press("ArrowUp")
+            page.wait("document.activeElement.value === 'tr'")
+            page.type("ue")
+            page.press("Enter", CTRL)
+            assert settle(page) is None and (server.get("/app/debug"), server.get("/app/other")) == ("true", "false")
+
+
+def test_the_editor_grows_with_its_text():
+    with Member() as server:
+        for value, typed in ("x" * 199, "yz"), ("x", "\ny"):
+            put(server, "/k", value)
+            with Tab(server, "#/k") as page:
+                page.click("button.edit")
+                page.type(typed[0])
+                assert page.run(SHOWS_TREE)
+                page.type(typed[1])
+                assert not page.run(SHOWS_TREE) and page.run("document.activeElement.value") == value + typed
 
 
 def test_the_line_end_of_a_single_line_is_marked():

@@ -48,6 +48,7 @@ Action = collections.namedtuple("Action", "at opener text button effect")
 SAVE, MAIN, DANGER, FILE = ".editor button.main", "dialog button.main", "dialog button.danger", "[type=file]"
 ACTIONS = {
     "save": Action("/app/k", "button.edit", "mine", SAVE, {"app/k": MINE}),
+    "save_short": Action("/app/other", "button.edit", "mine", SAVE, {"app/other": "1mine"}),
     "rename": Action("/app/k", "button.rename", "mine", MAIN, {"app/k": None, "app/mine": KEYS["app/k"]}),
     "duplicate": Action("/free", "button.duplicate", "mine", MAIN, {"mine/k": "2"}),
     "create": Action("/app/k", "#new-key", "mine", SAVE, {"app/mine": ""}),
@@ -515,6 +516,8 @@ HABITS = (second_click, repeated_key, held_key, tab_and_space, input_method, typ
 MORE = {
     "save": (*HABITS, tab_and_space_in_one_line, held_tab_from_elsewhere, saving_and_typing_on, typing_while_saving,
              typing_after_a_second_save, selecting_a_word, tree_that_scrolls),
+    "save_short": (held_key, typing_beside_the_field, another_key, another_key_while_slow, reload, tab_and_space_in_one_line,
+                   saving_and_typing_on),
     "rename": HABITS,
     "create": (another_key_while_slow, saving_and_typing_on, typing_while_saving, typing_after_a_second_save),
     "overwrite": (typing_after_a_conflict, only_the_keyboard, colleague_writes_meanwhile),

@@ -10,6 +10,8 @@ import {whileLocked} from './running.js';
 import {handleTab, replaceText, withLineNumbers} from './text_area.js';
 import {find, readFacts, receive, secondsLeft} from './tree.js';
 
+const SHORT_LENGTH = 200; // a line up to this length is edited beside the tree
+
 /* A text area turns every line end into LF. That can be undone only if all were CRLF. */
 const hasOnlyCrlf = value => value.includes('\r\n') && !/\r(?!\n)|(?<!\r)\n/.test(value);
 export const isEditable = value => !value.includes('\ufffd') && (!value.includes('\r') || hasOnlyCrlf(value));
@@ -51,12 +53,14 @@ export function newEditor(key, seen, close) {
 	if (text.value.includes('\n')) text.setSelectionRange(0, 0); // a file opens at its top
 	if (node?.expires) showTtl(secondsLeft(node) || 1);
 	offerFormat();
+	makeRoom();
 	handleTab(text, ttl);
 	ttl.oninput = () => { keepsTtl = false; };
 	name.oninput = () => startFrom(null);
 	element.oninput = () => {
 		hasChanged = true;
 		offerFormat();
+		makeRoom();
 		if (saved) showSaved();
 		if (conflict) drawDiff();
 	};
@@ -67,6 +71,11 @@ export function newEditor(key, seen, close) {
 		else if (event.key === 'Escape') cancel();
 		else save(seen, event.key !== 'Enter');
 	};
+
+	/* The editor never shrinks again, or it would jump while the user types. */
+	function makeRoom() {
+		if (text.value.length > SHORT_LENGTH || /\n./s.test(text.value)) element.classList.add('full');
+	}
 
 	/* The page could no longer edit a value that Format has made too long. */
 	function offerFormat() {
@@ -154,7 +163,7 @@ export function newEditor(key, seen, close) {
 		offer.replaceChildren(el('h2', 'What your text would change'),
 			el('button.danger.overwrite', {onclick: () => save(now)}, now ? 'Overwrite' : 'Create again'));
 		theirs.replaceChildren(...markLineEnd(now?.value ?? ''));
-		element.classList.add('conflict');
+		element.classList.add('conflict', 'full');
 		drawDiff();
 		if (now) readFacts(key).then(facts => showTtl(facts?.ttl), () => {}); // Overwrite keeps their TTL
 	}

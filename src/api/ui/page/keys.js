@@ -78,7 +78,7 @@ export function countDown() {
 	drawNow(); // also if the browser gives this tab no frames
 }
 
-export const press = kind => panel.querySelector(`button.${kind}`)?.click();
+export const press = kind => (isEditing() ? editors.get(key).field.focus() : panel.querySelector(`button.${kind}`)?.click());
 
 const chosenIndex = () => rows.findIndex(row => row.node?.key === key);
 

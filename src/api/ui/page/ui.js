@@ -91,7 +91,7 @@ const PAGE_KEYS = {
 document.onkeydown = event => {
 	const {key, target} = event;
 	if (event.ctrlKey || event.metaKey || event.altKey || target.closest('input, textarea, dialog')) return;
-	if (isEditing() || document.querySelector('dialog[open]')) return;
+	if ((isEditing() && target.id !== 'tree') || document.querySelector('dialog[open]')) return;
 	const isTaken = target.closest(key === 'Enter' ? 'a, button' : 'pre');
 	const action = PAGE_KEYS[key] ?? (!byId('keys').hidden && !isTaken && TREE_KEYS[key]);
 	if (!action) return;
