@@ -67,6 +67,24 @@ def test_a_long_line_shows_the_part_that_differs():
                      ["1- " + short + "db1," + short, "1+ # new", "2+ " + short + "xy2;" + short])
 
 
+def test_a_conflict_shows_both_changes():
+    """The context of the user's own change must not push that of the colleague out of sight."""
+    text = "".join("line %d\n" % n for n in range(30))
+    with Member() as server:
+        put(server, "/k", text)
+        with Tab(server, "#/k") as page:
+            page.click("button.edit")
+            retype(page, "textarea", text.replace("line 5", "mine"))
+            put(server, "/k", text.replace("line 20", "theirs"))
+            page.press("s", CTRL)
+            page.wait_text("Your text would change 2 places")
+            height = page.run("document.querySelector('.effect').scrollHeight")
+            look_at(page, "diff-both")
+            retype(page, "textarea", text)
+            page.wait_text("Your text would change 1 place")
+            assert page.run("document.querySelector('.effect').clientHeight") == height
+
+
 def test_indenting_hides_no_difference():
     with Member() as server, Tab(server) as page:
         for old, new in (("12345678901234567890", "12345678901234567891"), ("1.0", "1"), ("1e3", "1000"), ("0", "-0"),
@@ -99,6 +117,7 @@ def test_large_changes_are_cut():
         assert rows_of(page, "end", "x\n" * 40 + "end")[39:] == ["40+ x", "41  end"]
         assert rows_of(page, "end", "x\n" * 41 + "end")[39:] == ["40+ x", "and 1 more line"]
         assert rows_of(page, "x\n" * 50000, "y\n" * 50000)[39:] == ["40- x", "and 99,960 more lines"]
+        assert rows_of(page, "x\n" * 3000, "y\n" * 3000 + "x\n" * 3000)[39:] == ["40+ y", "and 2,960 more lines"]
 
 
 def test_changes_far_apart_stay_apart():

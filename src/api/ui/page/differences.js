@@ -61,7 +61,7 @@ function drawLines(before, after) {
 		next = k + added.length;
 		if (room >= 0) addContext(Math.min(next + CONTEXT_LINES, places[n + 1]?.k ?? lines.length));
 	});
-	return rows.length > 0 && el('div.diff', ...rows, room < 0 && el('span.hint', `and ${count(-room, 'more line')}`));
+	return rows.length > 0 && el('div.diff', {places: places.length}, ...rows, room < 0 && el('span.hint', `and ${count(-room, 'more line')}`));
 }
 
 /* Returns false if the values are equal. JSON on one line is compared as the panel shows it, unless only its white space differs. */

@@ -1,5 +1,5 @@
 /* The editor of a value. Save never overwrites a change by somebody else. */
-import {VALUE_LENGTH, WAITING, address, el, json, markLineEnd, timeText} from './base.js';
+import {VALUE_LENGTH, WAITING, address, count, el, json, markLineEnd, timeText} from './base.js';
 import {confirmed, writeIfUnchanged} from './consent.js';
 import {differences} from './differences.js';
 import {isSaveKey} from './gestures.js';
@@ -152,7 +152,9 @@ export function newEditor(key, seen, close) {
 	}
 
 	function drawDiff() {
-		diff.replaceChildren(differences(conflict.now?.value, typedValue()) || 'The texts are equal.');
+		const lines = differences(conflict.now?.value, typedValue());
+		offer.firstChild.textContent = lines.places ? `Your text would change ${count(lines.places, 'place')}` : '';
+		diff.replaceChildren(lines || 'The texts are equal.');
 	}
 
 	/* Each conflict gets a new button, which no second click or key reaches. */
@@ -160,11 +162,12 @@ export function newEditor(key, seen, close) {
 		conflict = {now};
 		if (offer.contains(document.activeElement)) diff.focus();
 		notice.textContent = `Not saved. ${explainConflict(seen, now)}`;
-		offer.replaceChildren(el('h2', 'What your text would change'),
+		offer.replaceChildren(el('h2'),
 			el('button.danger.overwrite', {onclick: () => save(now)}, now ? 'Overwrite' : 'Create again'));
 		theirs.replaceChildren(...markLineEnd(now?.value ?? ''));
 		element.classList.add('conflict', 'full');
 		drawDiff();
+		diff.style.height = `${diff.scrollHeight + 2}px`; // with its border; set once, so that typing moves nothing
 		if (now) readFacts(key).then(facts => showTtl(facts?.ttl), () => {}); // Overwrite keeps their TTL
 	}
 

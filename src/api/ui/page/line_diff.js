@@ -13,7 +13,7 @@ function shortestPath(a, b) {
 	let steps = 0, paths = [extend(null, 0, 0)];
 	for (;;) {
 		const best = paths.reduce((one, other) => (other.i + other.k > one.i + one.k ? other : one));
-		if (best.i + best.k === a.length + b.length || steps > STEPS_MAX + best.i) return best;
+		if (!a.length || !b.length || best.i + best.k === a.length + b.length || steps > STEPS_MAX + best.i) return best;
 		paths = [...paths, null].map((path, n, all) => {
 			const left = all[n - 1];
 			return !left || path?.i >= left.i ? extend(path, path.i + 1, path.k) : extend(left, left.i, left.k + 1);
@@ -25,7 +25,8 @@ function shortestPath(a, b) {
 export function lineDiff(a, b) {
 	const places = [];
 	let endA = a.length, endB = b.length;
-	for (let path = shortestPath(a, b); path; path = path.from) {
+	for (; endA > 0 && a[endA - 1] === b[endB - 1]; endA--) endB--;
+	for (let path = shortestPath(a.slice(0, endA), b.slice(0, endB)); path; path = path.from) {
 		const {from, i, k, equal} = path;
 		if (from && !equal) continue;
 		if (i < endA || k < endB) places.push({i, k, removed: a.slice(i, endA), added: b.slice(k, endB)});
