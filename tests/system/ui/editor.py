@@ -55,6 +55,10 @@ def test_a_short_value_is_edited_beside_the_tree():
             page.click("button.edit")
             retype(page, "textarea", "tr")
             assert page.run(SHOWS_TREE) and box_of(page, "button.main")["bottom"] < 380
+            save = box_of(page, "button.main")
+            store(server, {"web1": report(server, "/app")})
+            page.wait_text("Pulled by 1 machine")
+            assert box_of(page, "button.main") == save
             look_at(page, "short-editor")
             page.click("[id='row/app/other']")
             page.wait_text("Unsaved text: /app/debug")
