@@ -50,8 +50,10 @@ int certificate_check(struct host *h)
     int rv = service_user_enter(&h->user, &h->err);
 
     log_set_level(LOG_ERROR); /* the refusal says the same as a warning would */
-    if (rv == 0 && secure_open_files(&s, &h->options, &h->err) != 0)
-        rv = err_wrap(&h->err, "%s could not use the new files", h->options.name);
+    if (rv == 0 && secure_open_files(&s, &h->options, &h->err) != 0) {
+        err_wrap(&h->err, "%s could not use the new files", h->options.name);
+        rv = host_advise(h, "Are these the right host and files?");
+    }
     if (rv == 0)
         rv = check_uses(h, &s);
     secure_stop(&s);

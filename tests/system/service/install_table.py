@@ -11,7 +11,7 @@ from member_files import EXISTING, RENEWAL, Files, new_host, running_member
 
 ELSEWHERE = "10.0.0.250"
 NOT_IN_USE = "do not use /etc/copse/cert.pem"
-OTHER_KEY = "could not use the new files"
+OTHER_KEY = "the key in key.pem does not match the certificate"
 OTHER_ADDRESS = "lacks its address, " + ELSEWHERE
 NOT_FIRST = "--new-cluster is only for the first start"
 
