@@ -71,6 +71,10 @@ def settings_of(*hosts):
     return [words for host in hosts for words in recast(whole("give-settings", 2), 3, host)]
 
 
+def with_option(words, option):
+    return [*words[:-1], words[-1] + " " + option]
+
+
 def init(top, *words):
     done = forks.run([os.environ["COPSE"], *words], environment(), cwd=top)
     assert done.returncode == 0, done
@@ -111,12 +115,13 @@ def test_move(top):
     """The installation does the daemon-reload."""
     *move, start, check = [[word.removeprefix("systemctl daemon-reload && ") for word in words] for words in with_tls(whole("move-member"))]
     install = [word.replace("m5", "m2") for word in settings_of(5)[0]]
-    compare(top, THREE, "--move m2=10.0.0.5", [LOG_IN, [*install[:-1], install[-1] + " --dry-run"], *move, install, start, check])
+    compare(top, THREE, "--move m2=10.0.0.5", [LOG_IN, with_option(install, "--dry-run"), *move, install, start, check])
 
 
 def test_replace(top):
-    check, *steps = whole("replace-member")
-    compare(top, THREE, "--replace m3", [LOG_IN, check, *settings_of(3), *steps])
+    check, stop, *steps = whole("replace-member")
+    (install,) = settings_of(3)
+    compare(top, THREE, "--replace m3", [LOG_IN, check, with_option(install, "--dry-run"), stop, install, *steps])
 
 
 def test_a_replacement_at_a_new_address_never_calls_the_old_host(top):
@@ -173,7 +178,7 @@ def test_renew(top):
 def test_set_up(top):
     for size in 1, 3:
         printed = printed_by(tempfile.mkdtemp(dir=top), " ".join(THREE.split()[:size]))
-        starts = [[*words[:-1], words[-1] + " --new-cluster"] for words in settings_of(*range(1, size + 1))]
+        starts = [with_option(words, "--new-cluster") for words in settings_of(*range(1, size + 1))]
         assert printed == [*starts, [*LOG_IN, "&&", *"copse status --wait 2m".split()]]
     assert "backup.md" in init(top, "init", "prod", *THREE.split()).splitlines()[-1]
 
