@@ -216,6 +216,7 @@ def change_ca(site, steps):
         one_at_a_time(site, steps, 6)
         steps.type(7)
     one_at_a_time(site, steps, 8, 9)
+    site.hosts_with_old_ca = list(filter(site.has_run_copse, site.spare_hosts()))
     check_that_members_serve_their_files(site, before)
     for host in MACHINE, *(m.host for m in site.members):
         trusted = on(host, "cat /etc/copse/ca.pem")

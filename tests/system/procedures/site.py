@@ -66,6 +66,7 @@ class Site:
                         for n, host in enumerate(SERVERS[:size], 1)]
         self.founders = list(self.members)
         self.equip = []  # functions of a Member that give a new or moved one what earlier procedures gave the others
+        self.hosts_with_old_ca = []  # former members that have missed a change of the CA
         self.losses = []  # spans of time whose writes the manual has declared lost
         self.transcript = []
 
