@@ -126,6 +126,22 @@ def test_changes_far_apart_stay_apart():
         assert changes_of(page, json.dumps(list(range(5000))), json.dumps(after)) == ["12-   10,", "4992-   4990,"]
 
 
+def test_a_rewritten_file_takes_few_comparisons():
+    """A page of the history compares 20 versions, and the tab is frozen meanwhile."""
+    with Member() as server, Tab(server) as page:
+        reads = page.run("""import('./line_diff.js').then(({lineDiff}) => {
+            let reads = 0;
+            const counted = lines => new Proxy(lines, {get(_, name) {
+                if (name === 'slice') return (...range) => counted(lines.slice(...range));
+                if (name !== 'length') reads++;
+                return lines[name];
+            }});
+            lineDiff(counted(Array(2000).fill('old')), Array(2000).fill('new'));
+            return reads;
+        })""")
+        assert 2000 < reads < 110000
+
+
 def common_length(a, b):
     """The length of the longest common subsequence."""
     row = [0] * (len(b) + 1)

@@ -1,6 +1,6 @@
 /* The lines in which two texts differ, by the algorithm of Myers. */
 
-const STEPS_MAX = 1e6; // beyond that, all remaining lines count as changed
+const STEPS_MAX = 1e5; // beyond that, all remaining lines count as changed
 
 /* A path has come to a[i] and b[k]. It extends the path `from` by one removed or added line, and then by `equal` lines. */
 function shortestPath(a, b) {
