@@ -79,6 +79,8 @@ def test_a_conflict_shows_both_changes():
             page.press("s", CTRL)
             page.wait_text("Your text would change 2 places")
             height = page.run("document.querySelector('.effect').scrollHeight")
+            page.look(375)
+            assert page.run("(box => box.scrollHeight === box.clientHeight)(document.querySelector('.effect'))")
             look_at(page, "diff-both")
             retype(page, "textarea", text)
             page.wait_text("Your text would change 1 place")
