@@ -118,8 +118,15 @@ def test_large_changes_are_cut():
         assert rows_of(page, None, "x" * 501) == ["1+ " + "x" * 250 + "…" + "x" * 250]
         assert rows_of(page, "end", "x\n" * 40 + "end")[39:] == ["40+ x", "41  end"]
         assert rows_of(page, "end", "x\n" * 41 + "end")[39:] == ["40+ x", "and 1 more line"]
-        assert rows_of(page, "x\n" * 50000, "y\n" * 50000)[39:] == ["40- x", "and 99,960 more lines"]
+        assert rows_of(page, "x\n" * 50000, "y\n" * 50000)[39:] == ["20+ y", "and 99,960 more lines"]
         assert rows_of(page, "x\n" * 3000, "y\n" * 3000 + "x\n" * 3000)[39:] == ["40+ y", "and 2,960 more lines"]
+
+
+def test_removed_lines_leave_room_for_added_ones():
+    with Member() as server, Tab(server) as page:
+        assert rows_of(page, json.dumps([80] * 50), "[443, 444]")[38:] == ["39-   80,", "2+   443,", "3+   444", "and 12 more lines", AS_JSON]
+        assert rows_of(page, "x\n" * 50, "x\r\n" * 50)[19:21] == ["20- x", "1+ x<CR>"]
+        assert rows_of(page, "x\n" * 39, "y")[38:] == ["39- x", "1+ y"]
 
 
 def test_changes_far_apart_stay_apart():

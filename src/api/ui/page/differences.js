@@ -56,8 +56,10 @@ function drawLines(before, after) {
 		if (room > 0 && n > 0 && next < k - CONTEXT_LINES) rows.push(el('hr'));
 		next = Math.max(next, k - CONTEXT_LINES);
 		if (room > 0) addContext(k);
-		addChanged('del', '- ', i, removed, added, before);
+		const shown = removed.slice(0, Math.max(room / 2, room - added.length));
+		addChanged('del', '- ', i, shown, added, before);
 		addChanged('ins', '+ ', k, added, removed, after);
+		room -= removed.length - shown.length;
 		next = k + added.length;
 		if (room >= 0) addContext(Math.min(next + CONTEXT_LINES, places[n + 1]?.k ?? lines.length));
 	});
