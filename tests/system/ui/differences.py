@@ -67,6 +67,16 @@ def test_a_long_line_shows_the_part_that_differs():
                      ["1- " + short + "db1," + short, "1+ # new", "2+ " + short + "xy2;" + short])
 
 
+def test_each_change_in_a_long_line_is_shown():
+    before = ",".join("web%d:80" % n for n in range(300))
+    after = before.replace("web3:", "db3:").replace("web150:80", "web150:443").replace("web298:80", "web298:99")
+    with Member() as server, Tab(server) as page:
+        old, new = rows_of(page, before, after)
+        assert "web149:80,web150:80,web151" in old and "web149:80,web150:443,web151" in new and len(new) < 500
+        many = [",".join("%s%d" % (name, n) for n in range(50)) for name in ("a", "b")]
+        assert rows_of(page, *many) == ["1- " + many[0], "1+ " + many[1]]
+
+
 def test_a_conflict_shows_both_changes():
     """The context of the user's own change must not push that of the colleague out of sight."""
     text = "".join("line %d\n" % n for n in range(30))

@@ -4,14 +4,16 @@ import {indentJson, isDocument, spacingOf} from './json_text.js';
 import {lineDiff} from './line_diff.js';
 
 const CHANGED_LINES_MAX = 40;
+const WORD_STEPS_MAX = 1000;
 const CONTEXT_LINES = 2;
 const LINE_LENGTH = 500;
-const CONTEXT_LENGTH = 80; // before and after the change in a longer line
+const CONTEXT_LENGTH = 80; // around a change in a longer line
 const UNSEEN = /[\s\p{C}\p{DI}]/gu;
 const SYMBOLS = {' ': '·', '\t': '→', '\n': '↵', '\r': '<CR>'};
 
 const linesOf = text => text?.match(/[^\n]*\n|[^\n]+/g) ?? [];
-const shorten = (text, length) => (text.length > length ? `${text.slice(0, length / 2)}…${text.slice(-length / 2)}` : text);
+const wordsOf = text => (text.length > VALUE_LENGTH ? [text] : text.split(/\b/));
+const shorten = (text, length = LINE_LENGTH) => (text.length > length ? `${text.slice(0, length / 2)}…${text.slice(-length / 2)}` : text);
 const lookOf = text => text.normalize().replace(UNSEEN, '');
 const symbolOf = character => SYMBOLS[character] ?? `<U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}>`;
 
@@ -29,13 +31,16 @@ function compare(line, other) {
 /* Marks where LINE differs from the most similar of OTHERS. */
 function markChange(line, others, marksEnd) {
 	const show = text => markLineEnd(text, marksEnd && text.endsWith('\n'));
-	if (others.length === 0) return show(shorten(line, LINE_LENGTH));
+	if (others.length === 0) return show(shorten(line));
 	const [{start, end, other}] = others.slice(0, CHANGED_LINES_MAX).map(text => compare(line, text))
 		.sort((x, y) => (x.end - x.start) - (y.end - y.start));
 	const context = text => show(line.length > LINE_LENGTH ? shorten(text, CONTEXT_LENGTH) : text);
-	let change = shorten(line.slice(start, end), LINE_LENGTH);
-	if (lookOf(line) === lookOf(other)) change = change.replace(UNSEEN, symbolOf).replace(/\p{M}/gu, symbolOf);
-	return [...context(line.slice(0, start)), el('mark', ...show(change)), ...context(line.slice(end))];
+	const spell = lookOf(line) === lookOf(other) ? text => text.replace(UNSEEN, symbolOf).replace(/\p{M}/gu, symbolOf) : String;
+	const words = wordsOf(line.slice(start, end));
+	const marks = lineDiff(wordsOf(other.slice(start, end + other.length - line.length)), words, WORD_STEPS_MAX)
+		.flatMap(({k, added}, n, all) => [
+			el('mark', ...show(spell(shorten(added.join(''))))), ...context(words.slice(k + added.length, all[n + 1]?.k).join(''))]);
+	return [...context(line.slice(0, start)), ...marks, ...context(line.slice(end))];
 }
 
 /* A removed line has its old number, and all others have their new one. */
@@ -47,7 +52,7 @@ function drawLines(before, after) {
 		rows.at(-1).dataset.line = index + 1;
 	};
 	const addContext = end => {
-		for (; next < end; next++) addRow('div.hint', next, `  ${shorten(lines[next], LINE_LENGTH)}`);
+		for (; next < end; next++) addRow('div.hint', next, `  ${shorten(lines[next])}`);
 	};
 	const addChanged = (kind, sign, first, changed, others, value) => changed.forEach((line, n) => {
 		if (room-- > 0) addRow(kind, first + n, sign, ...markChange(line, others, isLineWithEnd(value)));
