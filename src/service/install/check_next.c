@@ -7,6 +7,7 @@
 #include "service/install/certificate.h"
 #include "service/install/identity.h"
 #include "service/peers.h"
+#include "service/variables.h"
 
 #include <unistd.h>
 
@@ -45,6 +46,31 @@ static int check_overrides(struct install *in)
                              "cat copse.");
 }
 
+/* A founder that got its files without --new-cluster looks like one that has lost its data. Only
+ * the user knows which it is. */
+static int refuse_founding(struct install *in)
+{
+    struct host *next = &in->next;
+    const struct options *o = &next->options;
+
+    HOST_REFUSE(
+        next,
+        "%s is set up for a cluster that exists, and --new-cluster is only for the first start",
+        o->name);
+    if (o->join_peers.n > 0)
+        OPTIONS_BLAME(o, join, &next->err);
+    else
+        OPTIONS_BLAME(o, initial_cluster_state, &next->err);
+    if (o->join_peers.n == 0 && o->from[OPTIONS_ROW(initial_cluster_state)] == FROM_ENV &&
+        !install_has_server(in->host))
+        host_advise(next,
+                    "Only if %s has never started, delete the line " VARIABLES_EXISTING
+                    " from " VARIABLES_FILE ", and repeat this command.",
+                    o->name);
+    return host_advise(next, "To bring back a member that has run, see repair.md. To give up all "
+                             "keys of the cluster, follow \"Begin again\" in operate.md.");
+}
+
 static int check_cluster_state(struct install *in)
 {
     struct host *next = &in->next;
@@ -60,17 +86,7 @@ static int check_cluster_state(struct install *in)
     }
     if (in->kind == INSTALL_MEMBER || install_would_found(next) || install_is_running(next))
         return 0;
-    HOST_REFUSE(next,
-                "%s belongs to a cluster already, and --new-cluster is only for the first "
-                "start",
-                o->name);
-    if (o->join_peers.n > 0)
-        OPTIONS_BLAME(o, join, &next->err);
-    else
-        OPTIONS_BLAME(o, initial_cluster_state, &next->err);
-    return host_advise(next,
-                       "To bring the member back, see repair.md. For an empty cluster, follow "
-                       "\"Begin again\" in operate.md.");
+    return refuse_founding(in);
 }
 
 static int try_to_listen(const char *host, const char *port, struct err *e)
