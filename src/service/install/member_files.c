@@ -200,6 +200,18 @@ static bool belongs_to_service(const struct member_file *file)
     return is_named(file, "key.pem") || is_named(file, "copse.yaml");
 }
 
+static bool is_public(const struct member_file *file)
+{
+    return is_named(file, "cert.pem") || is_named(file, "ca.pem") || is_named(file, "service.env");
+}
+
+/* The host may have the same ca.pem for a client, but in a file that only root can read. */
+static bool needs_writing(const struct member_file *file)
+{
+    return !member_file_is_installed(file) ||
+           (is_public(file) && !file->is_linked && (file->old_access.mode & S_IROTH) == 0);
+}
+
 /* The modes of the files from init are fixed, because git or a umask may have changed them. The
  * service must not own any other file, because root may run commands from it. */
 static struct file_access access_for(const struct member_file *file,
@@ -209,7 +221,7 @@ static struct file_access access_for(const struct member_file *file,
 
     if (belongs_to_service(file))
         return (struct file_access){0600, .uid = user->uid};
-    if (is_named(file, "cert.pem") || is_named(file, "ca.pem") || is_named(file, "service.env"))
+    if (is_public(file))
         return (struct file_access){.mode = 0644};
     if (file->has_old && (file->old_access.mode & S_IROTH) == 0)
         return file->old_access;
@@ -237,7 +249,7 @@ static int write_one(const struct member_file *file, const struct service_user *
 
     if (S_ISDIR(file->mode)) {
         rv = file->has_old ? 0 : replace_ensure_directory(path, e);
-    } else if (!member_file_is_installed(file)) {
+    } else if (needs_writing(file)) {
         CP_ASSERT(!file->is_linked);
         rv = replace_file(path, buf_as_span(&file->bytes), access_for(file, user), report, e);
     } else if (belongs_to_service(file) && lchown(path, user->uid, (gid_t)-1) != 0) {
@@ -247,10 +259,30 @@ static int write_one(const struct member_file *file, const struct service_user *
     return rv;
 }
 
+/* Root may have made the directory for a client, with a strict umask. */
+static int let_service_enter(const char *directory, const struct service_user *user, bool report,
+                             struct err *e)
+{
+    struct stat st;
+
+    if (stat(directory, &st) != 0)
+        return err_sys(e, errno, "read %s", directory);
+    if (st.st_uid != 0 || (st.st_mode & (st.st_gid == user->gid ? S_IXGRP : S_IXOTH)) != 0)
+        return 0;
+    if (chmod(directory, 0755) != 0)
+        return err_sys(e, errno, "change the mode of %s", directory);
+    if (report)
+        printf("Changed the mode of %s from %o to 755, so that the service can enter it.\n",
+               directory, (unsigned)(st.st_mode & ACCESSPERMS));
+    return 0;
+}
+
 static int write_all(const struct member_files *f, const struct service_user *user,
                      const char *directory, bool report, struct err *e)
 {
-    int rv = 0;
+    /* A host that is a member already may admit the service in its own way, as by an ACL. */
+    const struct member_file *env = member_files_find(f, "service.env");
+    int rv = env != NULL && !env->has_old ? let_service_enter(directory, user, report, e) : 0;
 
     for (enum write_round round = 0; round < ROUNDS; round++)
         for (unsigned i = 0; rv == 0 && i < f->n; i++)
