@@ -5,7 +5,7 @@
  * 2. check_host.c finds out whose host this is. A member keeps its key for life, so the key tells
  *    whether the host is that member already, which a name and an address do not.
  * 3. trial.c lets the unit read the new files from a copy of /etc/copse, and check_next.c judges
- * the server that would start with them.
+ *    the server that would start with them.
  * 4. Only then are the variables and the files replaced. */
 #pragma once
 
@@ -13,7 +13,6 @@
 #include "service/install/variables_edit.h"
 
 #define INSTALL_YAML_FILE SETTINGS_DIR "/copse.yaml"
-#define INSTALL_BY_HAND   "\"Install a member's files by hand\" in operate.md"
 
 enum install_kind {
     INSTALL_MEMBER,  /* all files, for a member of a cluster that exists */
