@@ -52,7 +52,10 @@ int certificate_check(struct host *h)
     log_set_level(LOG_ERROR); /* the refusal says the same as a warning would */
     if (rv == 0 && secure_open_files(&s, &h->options, &h->err) != 0) {
         err_wrap(&h->err, "%s could not use the new files", h->options.name);
-        rv = host_advise(h, "Are these the right host and files?");
+        rv = host_advise(h, "%s",
+                         h->err.code == -ENOENT
+                             ? "Put that file on this host, or add it to those that you send."
+                             : "Are these the right host and files?");
     }
     if (rv == 0)
         rv = check_uses(h, &s);
