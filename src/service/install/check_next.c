@@ -150,13 +150,26 @@ static int check_continuity(struct install *in)
     return host_advise(next, "Correct data-dir in the copse.yaml that you send.");
 }
 
+static size_t count_commas(const char *text)
+{
+    size_t n = 0;
+
+    for (; text != NULL && *text != '\0'; text++)
+        n += *text == ',';
+    return n;
+}
+
+/* In a move, init writes one URL for each port. Any more, such as 127.0.0.1, are the user's. */
 static bool is_meant_to_change(const struct install *in, size_t row)
 {
     enum identity_part part = identity_part_of(row);
 
     if (!in->is_this_member)
         return part != IDENTITY_NONE || row == OPTIONS_ROW(config_file);
-    return part == IDENTITY_FOUNDING || (part == IDENTITY_ADDRESS && changes_address(in));
+    if (part == IDENTITY_ADDRESS && changes_address(in))
+        return count_commas(in->next.options.given[row]) >=
+               count_commas(in->host->options.given[row]);
+    return part == IDENTITY_FOUNDING;
 }
 
 static void list_lost_settings(struct install *in)
@@ -190,7 +203,8 @@ static int check_losses(struct install *in)
                            "this host:");
     return host_advise(&in->next, "%s%s", buf_cstr(&in->losses),
                        in->is_this_member
-                           ? "Add those that you still need to the files that you send. Then give "
+                           ? "Add those that you still need to the files that you send, but no old "
+                             "address. Then give "
                              "--overwrite to drop any others."
                            : "They are from another server, or from a client on this host. If "
                              "nothing here needs them, give --overwrite to drop them.");
