@@ -217,6 +217,8 @@ def the_service_can_read_its_installed_files():
     sh("umask 077; copse init own m1=10.0.0.1; mkdir own/m1/cas; cp own/ca.pem own/m1/cas/; "
        "sed -i 's|: ca.pem|: cas/ca.pem|' own/m1/copse.yaml")
     send_files("own")
+    on("m1", "rm -r /etc/copse; umask 077; mkdir /etc/copse && tar -xOf m1.tar ./ca.pem >/etc/copse/ca.pem && "
+       "copse service install <m1.tar && rm /etc/default/copse")
     on("m1", "rm -r /etc/copse; umask 077; copse service install --new-cluster <m1.tar")
     assert on("m1", "cd /etc/copse; stat -c %U:%G:%a key.pem copse.yaml service.env cas/ca.pem").split() == [
         "copse:root:600", "copse:root:600", "root:root:644", "root:copse:640"]
