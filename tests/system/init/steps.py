@@ -155,6 +155,12 @@ def test_the_steps_say_where_they_do_not_apply(top):
     assert '1.14.0, see "Install a member\'s files by hand"' in printed
 
 
+def test_a_move_asks_for_the_edits_of_the_host_before_it_stops_the_member(top):
+    init(top, "init", "prod", *THREE.split())
+    printed = init(top, "init", "prod", "--move", "m2=10.0.0.5")
+    assert printed.index("first make the same edits in prod/m2.") < printed.index("service disable")
+
+
 def test_the_sections_that_the_steps_name_exist(top):
     named = set(re.findall(r'"([^"\n]+)" in (\S+\.md)', "".join(printed_for_each_change(top).values())))
     assert {"Without a root login", "Repair without systemd", "Back up every hour"} <= dict(named).keys()
