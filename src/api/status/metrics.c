@@ -107,7 +107,8 @@ static void memory(struct buf *b, const struct engine_figures *f,
                    "Writes that this member refused with HTTP 507 for lack of memory.",
                    budget != NULL ? atomic_load(&budget->refused_writes) : 0);
     metric_gauge(b, "copse_send_queues_bytes",
-                 "The bytes of long responses and watches that wait in the kernel for clients.",
+                 "The bytes of long responses and watches that wait in the kernel for clients. "
+                 "Those of a connection that the server has closed count for up to 12 minutes.",
                  budget != NULL ? atomic_load(&budget->queued_bytes) : 0);
     metric_gauge(b, "copse_writes_slowed", "1 if writes wait for a snapshot or for slow readers.",
                  f->now[FIGURE_SLOWED]);

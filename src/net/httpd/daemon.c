@@ -59,6 +59,18 @@ void daemon_visit_first(struct conn *c, bool on)
                                     timeout_s(&c->loop->server->conf) + on);
 }
 
+/* The library restarts its timer when a time-out follows none. */
+void daemon_restart_timeout(struct conn *c)
+{
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(c->mhd, MHD_CONNECTION_INFO_CONNECTION_TIMEOUT);
+    if (info == NULL)
+        return;
+    unsigned seconds = info->connection_timeout;
+    (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT, 0U);
+    (void)MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT, seconds);
+}
+
 static struct MHD_Daemon *start_library(struct httpd_daemon *d)
 {
     const struct httpd_conf *conf = &d->worker->server->conf;

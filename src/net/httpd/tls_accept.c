@@ -53,7 +53,7 @@ static void take_plain(struct accepted *s)
         release(s);
     } else {
         (void)!send(s->fd, not_tls, sizeof(not_tls) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
-        linger_begin(s->worker, s->fd);
+        linger_begin(s->worker, s->fd, &(struct send_queue){0});
         fail(s);
     }
 }

@@ -32,7 +32,8 @@ static enum phase phase_of(const struct httpd *h)
 
 static int wait_ms(struct loop *w)
 {
-    int wait = w->n_sockets > 0 ? LOOK_MS : -1;
+    bool has_orphans = w->orphans.new_bytes + w->orphans.old_bytes > 0;
+    int wait = w->n_sockets > 0 || has_orphans ? LOOK_MS : -1;
     int pause = w->pub.number == 0 ? accept_resume(w->server) : -1;
 
     if (!list_empty(&w->tls_ready) || !list_empty(&w->daemons_due))
@@ -60,6 +61,7 @@ static void tick(struct loop *w)
         conn_tick(CP_CONTAINER_OF(at, struct conn, pub.place));
     }
     tls_cut_slow(w);
+    send_queue_expire_orphans(w);
     daemons_tick(w);
 }
 

@@ -7,6 +7,7 @@ import pathlib
 import re
 import sys
 import tempfile
+import time
 
 from lib.harness import Skipped, open_watch, read_until, run, wait_for
 from lib.member import Member
@@ -16,10 +17,14 @@ MIB = 1 << 20
 WATCHERS, VALUE_BYTES = 100, 1_000_000
 
 
+def sockets_of(member):
+    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()]
+    return [row for row in rows if row[1].endswith(":%04X" % member.port)]
+
+
 def queued_bytes(member):
     """What the kernel has yet to deliver, for each connection of a client."""
-    rows = [line.split() for line in pathlib.Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()]
-    return [int(row[4].partition(":")[0], 16) for row in rows if row[1].endswith(":%04X" % member.port) and row[3] == "01"]
+    return [int(row[4].partition(":")[0], 16) for row in sockets_of(member) if row[3] == "01"]
 
 
 def counted_bytes(member):
@@ -53,12 +58,44 @@ def test_a_small_limit_on_a_large_host_leaves_the_queues_large():
             wait_for(lambda: sum(queued_bytes(m)) > 20 * MIB, "the queues stay small")
 
 
+@contextlib.contextmanager
+def with_idle_watches(limit_mib, watches, *flags):
+    with tempfile.TemporaryDirectory() as directory, Member(*flags, prefix=container_of(limit_mib * MIB, directory)) as m:
+        with contextlib.ExitStack() as stack:
+            for _ in range(watches):
+                read_until(stack.enter_context(open_watch(m, "/idle")), b"\r\n\r\n")
+            yield m
+
+
 def test_idle_watches_leave_the_room_to_a_paused_watcher():
-    with tempfile.TemporaryDirectory() as directory, Member(prefix=container_of(256 * MIB, directory)) as m, contextlib.ExitStack() as stack:
-        for key in ["/idle"] * 500 + ["/big"]:
-            read_until(stack.enter_context(open_watch(m, key, receive_bytes=4096)), b"\r\n\r\n")
+    with with_idle_watches(256, 500) as m, open_watch(m, "/big", receive_bytes=4096) as watcher:
+        read_until(watcher, b"\r\n\r\n")
         m.put("/big", "x" * VALUE_BYTES)
         wait_for(lambda: max(queued_bytes(m)) > VALUE_BYTES / 2, "the queue stays small")
+
+
+def test_a_slow_reader_of_a_long_queue_is_not_idle():
+    """The server can add nothing until most of the queue is read, and that takes this client longer than the time-out."""
+    with with_idle_watches(64, 200, "--idle-timeout", "10") as m:
+        for n in range(200):
+            m.put("/d/%d" % n, "x" * 25000)
+        m.put("/d/last", "END")
+        with open_watch(m, "/d", "sorted=true", "Connection: close\r\n", receive_bytes=16384) as client, client.makefile("rb") as response:
+            for _ in range(150):
+                response.read(4096)
+                time.sleep(0.1)
+            assert b'"END"' in response.read()[-1000:]
+
+
+def test_the_queue_of_a_closed_connection_still_counts():
+    """The kernel keeps it for minutes, so each such client would otherwise get the room anew."""
+    with Member() as m:
+        m.put("/big", "x" * (VALUE_BYTES // 2))
+        with open_watch(m, "/big", "", "Connection: close\r\n", receive_bytes=4096) as client:
+            read_until(client, b"xxx")
+            port = ":%04X" % client.getsockname()[1]
+            wait_for(lambda: any(row[2].endswith(port) and row[9] == "0" for row in sockets_of(m)), "the socket keeps its inode", pause_s=1)
+            assert counted_bytes(m) > VALUE_BYTES / 4
 
 
 def test_the_count_returns_to_zero():
@@ -69,18 +106,12 @@ def test_the_count_returns_to_zero():
     def hang_up(client):
         client.close()
 
-    def stay(_):
-        """The server closes the connection after lingering."""
-
     with Member() as m:
         index = m.put("/big", "x" * (VALUE_BYTES // 2) + "END")
         stream, last = "wait=true&stream=true&waitIndex=%d" % index, "Connection: close\r\n"
-        for query, headers, end in (stream, "", read), (stream, "", hang_up), ("", "", read), ("", last, hang_up), ("", last, stay):
+        for query, headers, end in (stream, "", read), (stream, "", hang_up), ("", "", read), ("", last, hang_up):
             with open_watch(m, "/big", query, headers, receive_bytes=4096) as client:
-                if headers:  # lingering may be over before we look at the count
-                    read_until(client, b"xxx")
-                else:
-                    wait_for(lambda: counted_bytes(m) > 0, "the queue is not counted")
+                wait_for(lambda: counted_bytes(m) > 0, "the queue is not counted")
                 end(client)
                 wait_for(lambda: counted_bytes(m) == 0, "the count stays after " + end.__name__)
 
