@@ -44,6 +44,20 @@ def needs_host_names():
     probe("host name of our own", "unshare", "-ru", "hostname", "a")
 
 
+def needs_process_ids():
+    probe("PID namespace", "unshare", "-rmpf", "--mount-proc", "--kill-child", "true")
+
+
+def needs_other_users():
+    """Only root has them, and not in every container."""
+    probe("change of the user", "setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups", "--bounding-set", "-all", "true")
+
+
+def needs_other_user_who_reads_all():
+    needs_other_users()
+    probe("passing on of capabilities", "setpriv", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search", "true")
+
+
 def needs_links():
     """For a test that has its own network."""
     probe("links between networks", "unshare", "-n", "ip", "link", "add", "type", "veth")

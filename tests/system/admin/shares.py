@@ -9,9 +9,10 @@ import pathlib
 import subprocess
 import sys
 
-from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
+from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member, copse, environment
 from lib.mock import Mock
+from lib.probes import needs_other_users
 from system.durable.system_calls import needs_tracing
 
 
@@ -77,10 +78,8 @@ def test_a_leftover_is_replaced_and_never_written_to(m):
 
 def test_the_leftover_of_another_user_is_replaced_if_it_can_be_locked(m):
     """Without its capabilities, root has only the rights that a share gives it."""
-    needs("setpriv")
+    needs_other_users()
     squashed = ["setpriv", "--bounding-set", "-dac_override,-fowner"]
-    if os.geteuid() != 0 or subprocess.run([*squashed, "true"], check=False).returncode != 0:
-        raise Skipped("only root can give a file away")
     path, part = pathlib.Path(m.dir, "b"), pathlib.Path(m.dir, "b.part")
     for prefix, mode, is_replaced in ([], 0o600, True), (squashed, 0o666, True), (squashed, 0o600, False):
         path.write_bytes(b"earlier")

@@ -2,6 +2,7 @@
 # suites: address
 """A request that fails on its way names the true cause: the proxy, the name server, the certificate or the port. It runs in a
 network of its own."""
+import contextlib
 import os
 import pathlib
 import socket
@@ -9,10 +10,11 @@ import subprocess
 import sys
 import tempfile
 
-from lib.harness import Skipped, needs, wait_for
+from lib.harness import needs, wait_for
 from lib.member import PATIENT, environment
 from lib.mock import Mock
 from lib.own_network import NameServer, run_in_own_network
+from lib.probes import skipped_if_refused
 
 DEAD = "127.0.0.1:1"
 SHORT = ["--timeout", "300ms"]
@@ -79,12 +81,8 @@ def test_a_certificate_for_another_address():
 
 
 def test_localhost_without_ipv6():
-    try:
+    with skipped_if_refused("way to turn IPv6 off"), contextlib.suppress(FileNotFoundError):  # the kernel may have none
         pathlib.Path("/proc/sys/net/ipv6/conf/lo/disable_ipv6").write_text("1", encoding="ascii")
-    except FileNotFoundError:
-        pass  # the kernel has none
-    except OSError as error:
-        raise Skipped("IPv6 cannot be turned off") from error
     assert "cannot connect to %s: connection refused" % DEAD in errors("--endpoints localhost:1 get /k")
     assert "dial tcp %s: connect: connection refused" % DEAD in errors("etcdctl --endpoints localhost:1 get /k")
 

@@ -11,9 +11,10 @@ import subprocess
 import sys
 
 from lib.background import Background, state_of
-from lib.harness import Skipped, run, wait_for
+from lib.harness import run, wait_for
 from lib.member import Member, environment
 from lib.plain_program import plain_program
+from lib.probes import needs_process_ids
 
 WORKER = "sh -c 'echo pid $$; exec sleep 600'"
 # In the background, in another session, and in another process group.
@@ -118,10 +119,8 @@ def test_inherited_children_are_spared_if_the_group_leader_is_outside_the_pid_na
 
 def pid_namespace():
     """The words that run a program as process 1."""
-    unshare = ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
-    if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
-        raise Skipped("no PID namespace can be made here")
-    return unshare
+    needs_process_ids()
+    return ["unshare", "--map-root-user", "--mount", "--pid", "--fork", "--mount-proc", "--kill-child"]
 
 
 def test_process_1_ends_at_sigterm():

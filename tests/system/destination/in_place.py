@@ -2,13 +2,11 @@
 # suites: address
 """`copse pull` into a directory that stays: by --in-place, or because it cannot be exchanged."""
 import os
-import shutil
-import subprocess
 import sys
 
 from lib.background import Background
-from lib.harness import Skipped, run
-from lib.probes import OWN_MOUNTS, needs_mounts, needs_overlays
+from lib.harness import run
+from lib.probes import OWN_MOUNTS, needs_mounts, needs_other_user_who_reads_all, needs_overlays
 from system.pull.machine import RELOAD, Machine, content
 
 FIRST = {"same": b"1", "changed": b"2", "gone": {"d": {"a": b"3"}}, "file": b"4", "directory": {"a": b"5"}}
@@ -69,11 +67,6 @@ def test_mount_point():
     changes_by_itself("mount -t tmpfs none root && mkdir root/lost+found", "root")
 
 
-def skip_without_other_user():
-    if os.geteuid() != 0 or not shutil.which("setpriv") or subprocess.run([*OTHER_USER, "true"], check=False).returncode != 0:
-        raise Skipped("cannot change the user")
-
-
 def pull_as_other_user(m, *options, status=0):
     with Background(["env", "ASAN_OPTIONS=detect_leaks=0", *OTHER_USER, *m.ctl_words("pull", *options)], cwd=m.home) as pull:
         assert pull.ended() == status, pull.text()
@@ -81,7 +74,7 @@ def pull_as_other_user(m, *options, status=0):
 
 
 def test_volume_of_another_user():
-    skip_without_other_user()
+    needs_other_user_who_reads_all()
     with Machine() as m:
         m.dest.mkdir()
         os.chown(m.dest, 0, 8)
@@ -95,7 +88,7 @@ def test_volume_of_another_user():
 
 
 def test_user_with_capabilities_needs_no_state_beside():
-    skip_without_other_user()
+    needs_other_user_who_reads_all()
     with Machine() as m:
         m.dest.mkdir()
         os.chown(m.dest, 7, 7)
@@ -106,7 +99,7 @@ def test_user_with_capabilities_needs_no_state_beside():
 
 def test_own_volume_of_another_group():
     """That is what `chown USER VOLUME` leaves."""
-    skip_without_other_user()
+    needs_other_user_who_reads_all()
     options = "--state-dir", "dest", "/web", "dest"
     with Machine() as m:
         m.dest.mkdir()
@@ -125,7 +118,7 @@ def test_own_volume_of_another_group():
 
 
 def test_warns_if_the_state_cannot_give_the_group():
-    skip_without_other_user()
+    needs_other_user_who_reads_all()
     for group in 8, 9:
         with Machine() as m:
             os.chown(m.home, 7, 7)
