@@ -2,6 +2,7 @@
 # suites: slow
 """A control group counts the kernel's send queues, so a server keeps them small in a small container, and only there."""
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -74,17 +75,28 @@ def test_idle_watches_leave_the_room_to_a_paused_watcher():
         wait_for(lambda: max(queued_bytes(m)) > VALUE_BYTES / 2, "the queue stays small")
 
 
-def test_a_slow_reader_of_a_long_queue_is_not_idle():
-    """The server can add nothing until most of the queue is read, and that takes this client longer than the time-out."""
-    with with_idle_watches(64, 200, "--idle-timeout", "10") as m:
-        for n in range(200):
+def read_listing_slowly(keys):
+    """The beginning takes longer than the time-out. The listing must be whole, and the connection must stay open."""
+    with with_idle_watches(64, 200, "--idle-timeout", "10") as m, contextlib.closing(m.connection()) as client:
+        for n in range(keys):
             m.put("/d/%d" % n, "x" * 25000)
-        m.put("/d/last", "END")
-        with open_watch(m, "/d", "sorted=true", "Connection: close\r\n", receive_bytes=16384) as client, client.makefile("rb") as response:
-            for _ in range(150):
-                response.read(4096)
-                time.sleep(0.1)
-            assert b'"END"' in response.read()[-1000:]
+        client.sock = m.connect(receive_bytes=16384)
+        client.request("GET", "/v2/keys/d")
+        response, body = client.getresponse(), b""
+        for _ in range(150):
+            body += response.read(4096)
+            time.sleep(0.1)
+        assert len(json.loads(body + response.read())["node"]["nodes"]) == keys
+        client.request("GET", "/version")
+        assert client.getresponse().status == 200
+
+
+def test_a_slow_reader_is_not_idle_while_the_server_waits_for_room_in_its_queue():
+    read_listing_slowly(200)
+
+
+def test_a_slow_reader_is_not_idle_once_the_whole_response_is_in_its_queue():
+    read_listing_slowly(50)
 
 
 def test_the_queue_of_a_closed_connection_still_counts():
