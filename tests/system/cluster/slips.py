@@ -227,7 +227,7 @@ def test_each_event_that_a_message_names_is_logged_by_default():
     named = {name for text in messages for name in re.findall(r"(?<![\w/.-])%s\b" % event, text)
              if name.partition(".")[0] in groups and not name.endswith(".md")}
     assert {"tls.refused", "snapshot.taken"} <= named, named
-    assert named - shown == {"peer.refused", "peer.unreachable", "tls.doubtful"}, named - shown
+    assert named - shown == {"peer.refused", "peer.unreachable"}, named - shown
     assert not named & set(re.findall(r'\blog_debug\(\s*"(%s)"' % event, source))
 
 
