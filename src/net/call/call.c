@@ -54,6 +54,13 @@ int call_check_trust(const struct peer_trust *trust, struct err *e)
                    tls != NULL ? tls : "no TLS");
 }
 
+bool call_uses_openssl(void)
+{
+    need_library();
+    const char *tls = curl_version_info(CURLVERSION_NOW)->ssl_version;
+    return tls != NULL && span_starts(span_of(tls), SPAN("OpenSSL"));
+}
+
 /* libcurl with GnuTLS takes only names of files, which it opens for each call. With `t.tls` it gets
  * copies that are known to be good, so a file that is being replaced does no harm. */
 static void set_trust(struct call *c, struct peer_trust t)

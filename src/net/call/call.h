@@ -59,6 +59,7 @@ struct call {
 
 /* Returns ERR_VERSION if this libcurl cannot do the checks that `trust` asks for. */
 int call_check_trust(const struct peer_trust *trust, struct err *e) CP_MUST_CHECK;
+bool call_uses_openssl(void);
 
 /* Prepares a GET of `url` followed by `path`. The strings of `trust` must outlive the call. A
  * longer body is cut at `body_bytes_max`, and the call fails with CURLE_WRITE_ERROR. */

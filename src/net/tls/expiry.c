@@ -137,6 +137,17 @@ struct expiry_path expiry_find_path(struct certificates chain, struct certificat
     return best;
 }
 
+struct tls_expiry expiry_of_nearest_ca(struct certificates chain, struct certificates authorities,
+                                       int64_t now_s)
+{
+    for (unsigned i = 0; i < chain.n; i++) {
+        gnutls_x509_crt_t ca = find_issuer(authorities, chain.items[i]);
+        if (ca != NULL)
+            return expiry_of_all((struct certificates){&ca, 1}, now_s);
+    }
+    return EXPIRY_NEVER;
+}
+
 static gnutls_x509_crt_t find_top(struct certificates authorities, gnutls_x509_crt_t ca)
 {
     gnutls_x509_crt_t above;

@@ -33,6 +33,10 @@ struct tls_expiry expiry_of_all(struct certificates list, int64_t now_s);
  * successor for them, because a file often keeps old CAs. */
 struct tls_expiry expiry_of_authorities(struct certificates authorities, struct expiry_path own,
                                         int64_t now_s);
+/* Only the first CA of the file on the way up `chain` counts. OpenSSL takes that one, even
+ * if it has expired and the chain has its renewal. */
+struct tls_expiry expiry_of_nearest_ca(struct certificates chain, struct certificates authorities,
+                                       int64_t now_s);
 /* Returns the next time after `now_s` at which a certificate of `list` becomes valid, begins to
  * expire soon, or has expired. */
 int64_t expiry_next_change_s(struct certificates list, int64_t now_s);

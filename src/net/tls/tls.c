@@ -249,6 +249,7 @@ int tls_new(struct tls **out, const struct tls_conf *conf, struct err *e)
                                 .is_proxy = conf->is_proxy,
                                 .serves = conf->serves,
                                 .calls = conf->calls,
+                                .meets_openssl = conf->meets_openssl,
                                 .remedy = conf->remedy};
     pthread_mutex_init(&t->lock, NULL);
 

@@ -31,7 +31,8 @@ struct tls_conf {
     bool is_for_peers;     /* the other side is a member, and has the same CA file and CRL */
     bool is_proxy;         /* but a proxy's CA file need not have the CA of its own certificate */
     bool serves, calls;    /* the certificate is shown by a listener; to the members that we call */
-    const char *remedy; /* a constant that says how to renew the certificate; NULL: TLS_REMEDY */
+    bool meets_openssl;    /* members verify the certificate with OpenSSL when they call us */
+    const char *remedy;    /* a constant that says how to renew the certificate; NULL: TLS_REMEDY */
 };
 
 #define TLS_REMEDY "Replace the file. No restart is needed."

@@ -280,5 +280,7 @@ struct verdicts verdict_judge(const struct tls_set *set, const struct tls_conf *
         judge_certificate(&v.cert, set, conf, path, now_s);
     if (path.anchor != NULL)
         count_obstacles(&v.ca.expiry, set->authorities, set, path, now_s);
+    if (conf->meets_openssl)
+        tls_expiry_limit(&v.ca.expiry, expiry_of_nearest_ca(set->chain, set->authorities, now_s));
     return v;
 }

@@ -154,10 +154,14 @@ def judge_chains(kinds):
         with m:
             other.reread()
             assert bool(m.problems()) == bool(m.due())
+            serves, calls = shakes_hands(m.peer, trusted, *good), shakes_hands(other.peer, trusted, *calling)
+            if calls_with_openssl and any(m.judges("ca.pem")):
+                serves = calls = serves and calls  # two libraries read the same CA file, and members need both to accept it
             return {"serving clients": (shakes_hands(m.https, f.join("of-clients.pem", kind.of_clients)), *m.judges("clients.pem")),
-                    "serving peers": (shakes_hands(m.peer, trusted, *good), *m.judges("serving.pem", "ca.pem")),
-                    "calling members": (shakes_hands(other.peer, trusted, *calling), *m.judges("calling.pem", "ca.pem"))}
+                    "serving peers": (serves, *m.judges("serving.pem", "ca.pem")),
+                    "calling members": (calls, *m.judges("calling.pem", "ca.pem"))}
 
+    calls_with_openssl = "(OpenSSL" in copse("--version")[1]
     with table_files() as f, TlsPeer(*f.peer_flags(["good"], ["good-ca"])) as other:
         for kind in kinds[::EVERY]:
             chain = kind.chain.split()
