@@ -75,11 +75,11 @@ def needs_tracing():
 
 
 @contextlib.contextmanager
-def skipped_if_refused(what):
-    """For a system call. Only a missing permission or feature skips the case."""
+def skipped_if_refused(what, *other_errors):
+    """For a system call. Only a missing permission or feature, or one of OTHER_ERRORS, skips the case."""
     try:
         yield
     except OSError as error:
-        if error.errno not in (errno.EPERM, errno.EACCES, errno.EROFS, errno.ENOTSUP):
+        if error.errno not in (errno.EPERM, errno.EACCES, errno.EROFS, errno.ENOTSUP, *other_errors):
             raise
         raise Skipped("this system allows no %s: %s" % (what, error)) from error

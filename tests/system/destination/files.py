@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: quick address
 """How `copse pull` writes files: what a check may do to them, their rights, and its own state."""
+import errno
 import os
 import pty
 import re
@@ -9,7 +10,7 @@ import subprocess
 import sys
 
 from lib.background import Background
-from lib.harness import Skipped, run, wait_for
+from lib.harness import run, wait_for
 from lib.member import environment
 from lib.probes import needs_mounts, skipped_if_refused
 from system.pull.machine import RELOAD, Machine, content
@@ -132,11 +133,9 @@ def test_labels_are_kept():
             options = *how, "--mode", "640", "--bake", "0", "--health", "! grep -q bad dest/d/a"
             m.store({"d": {"a": "1"}})
             m.pull(*options)
-            try:
+            with skipped_if_refused("label " + LABEL, errno.EINVAL):  # a policy of SELinux may not know this one
                 for path in paths:
                     os.setxattr(path, LABEL, label)
-            except OSError as e:
-                raise Skipped("cannot set a label: %s" % e) from e
             for value, status in ("2", 0), ("bad", 6):
                 m.store({"d": {"a": value}})
                 m.pull(*options, status=status)

@@ -8,7 +8,7 @@ import string
 import subprocess
 import sys
 
-from lib.harness import Skipped
+from lib.harness import Skipped, needs
 from system.templates.repository import main
 from system.pull.machine import content
 
@@ -39,7 +39,7 @@ def assert_reads(r, reader, command, values):
     r.store({"a.json": json.dumps(wanted)})
     r.delivered(*ENV, "@/a.json")
     done = subprocess.run(["env", *command], cwd=r.home, env={"PATH": os.environ["PATH"]}, capture_output=True, check=False)
-    if done.returncode in (77, 127):
+    if done.returncode == 77:
         raise Skipped("%s is not installed" % reader)
     assert done.returncode == 0 and wanted.items() <= json.loads(done.stdout).items(), done
 
@@ -64,10 +64,12 @@ def test_systemd_reads_every_value(r):
 
 
 def test_dotenv_of_python_reads_common_values(r):
+    needs("/usr/bin/python3")
     assert_reads(r, "python3-dotenv", ["/usr/bin/python3", "-c", PYTHON_DOTENV], FOR_ALL)
 
 
 def test_dotenv_of_node_reads_common_values(r):
+    needs("node")
     modules = os.path.join(os.environ["TOP_SRCDIR"], "build/node/node_modules")  # from ./bootstrap check --all
     assert_reads(r, "dotenv for Node", ["NODE_PATH=" + modules, "node", "-e", NODE_DOTENV], FOR_ALL)
 
