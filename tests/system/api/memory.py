@@ -30,9 +30,11 @@ def test_bodies_together():
         last.sendall(b"v" * 1000)
         same(s.ask("PUT", "/v2/keys/small", "value=" + "v" * (small - len("value=")))[0], 201, "a small one")
         same(answer_of(last)[0], 404, "one beyond, whose condition keeps the response small")
-        for c in clients:
+        answers = []
+        for c in clients:  # one at a time, because a busy disk cannot take all of them within the timeout of one write
             c.sendall(b"v" * 1000)
-        refusals = [error(body) for status, _, body in map(answer_of, clients) if status != 404]
+            answers.append(answer_of(c))
+        refusals = [error(body) for status, _, body in answers if status != 404]
         same(set(refusals), {(300, "etcdserver: too many requests")}, "those that were in its way")
         assert len(refusals) < len(clients) / 2, len(refusals)
         for c in clients:
