@@ -158,7 +158,28 @@ def test_a_rewritten_file_takes_few_comparisons():
             lineDiff(counted(Array(2000).fill('old')), Array(2000).fill('new'));
             return reads;
         })""")
-        assert 2000 < reads < 110000
+        assert 2000 <= reads < 10000
+
+
+def test_unchanged_lines_among_many_changes_are_not_counted():
+    before, after = ("".join("host web%d\nport %d\n" % (n, port) for n in range(2000)) for port in (80, 81))
+    with Member() as server, Tab(server) as page:
+        assert rows_of(page, before, after)[-1] == "and 3,960 more lines"
+
+
+def test_a_search_that_gives_up_hides_no_change():
+    a, b = list(range(3000)), random.Random(1).sample(range(3000), 3000)
+    with Member() as server, Tab(server) as page:
+        places = page.run("import('./line_diff.js').then(module => module.lineDiff(%s, %s))" % (a, b))
+    assert len(places[-1]["removed"]) > 2000
+    assert patched(a, places) == b
+
+
+def patched(lines, places):
+    result = list(lines)
+    for place in places:
+        result[place["k"]:place["k"] + len(place["removed"])] = place["added"]
+    return result
 
 
 def common_length(a, b):
@@ -174,13 +195,12 @@ def common_length(a, b):
 def test_the_fewest_changes_lead_from_one_text_to_the_other():
     rng = random.Random(1)
     pairs = [[rng.choices("abcdef"[:2 + n % 5], k=rng.randrange(16)) for _ in range(2)] for n in range(3000)]
+    pairs += [[rng.choices(range(50), k=length) for length in lengths] for lengths in ((1000, 1000), (100, 10000), (10000, 100))]
+    pairs.append([list(range(1000)), rng.sample(range(1000), 1000)])
     with Member() as server, Tab(server) as page:
         results = page.run("import('./line_diff.js').then(module => %s.map(pair => module.lineDiff(...pair)))" % json.dumps(pairs))
     for (a, b), places in zip(pairs, results, strict=True):
-        patched = list(a)
-        for place in places:
-            patched[place["k"]:place["k"] + len(place["removed"])] = place["added"]
-        assert patched == b, a
+        assert patched(a, places) == b, a
         assert sum(len(place["removed"]) for place in places) == len(a) - common_length(a, b), (a, b)
 
 

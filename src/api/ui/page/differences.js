@@ -1,10 +1,9 @@
 /* Shows how two values differ. People overwrite and undo by this, so different values must never look the same. */
 import {VALUE_LENGTH, count, el, isLineWithEnd, markLineEnd} from './base.js';
 import {indentJson, isDocument, spacingOf} from './json_text.js';
-import {lineDiff} from './line_diff.js';
+import {lineDiff, wordDiff} from './line_diff.js';
 
 const CHANGED_LINES_MAX = 40;
-const WORD_STEPS_MAX = 1000;
 const CONTEXT_LINES = 2;
 const LINE_LENGTH = 500;
 const CONTEXT_LENGTH = 80; // around a change in a longer line
@@ -37,7 +36,7 @@ function markChange(line, others, marksEnd) {
 	const context = text => show(line.length > LINE_LENGTH ? shorten(text, CONTEXT_LENGTH) : text);
 	const spell = lookOf(line) === lookOf(other) ? text => text.replace(UNSEEN, symbolOf).replace(/\p{M}/gu, symbolOf) : String;
 	const words = wordsOf(line.slice(start, end));
-	const marks = lineDiff(wordsOf(other.slice(start, end + other.length - line.length)), words, WORD_STEPS_MAX)
+	const marks = wordDiff(wordsOf(other.slice(start, end + other.length - line.length)), words)
 		.flatMap(({k, added}, n, all) => [
 			el('mark', ...show(spell(shorten(added.join(''))))), ...context(words.slice(k + added.length, all[n + 1]?.k).join(''))]);
 	return [...context(line.slice(0, start)), ...marks, ...context(line.slice(end))];
