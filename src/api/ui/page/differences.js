@@ -15,6 +15,7 @@ const wordsOf = text => (text.length > VALUE_LENGTH ? [text] : text.split(/\b/))
 const shorten = (text, length = LINE_LENGTH) => (text.length > length ? `${text.slice(0, length / 2)}…${text.slice(-length / 2)}` : text);
 const lookOf = text => text.normalize().replace(UNSEEN, '');
 const symbolOf = character => SYMBOLS[character] ?? `<U+${character.codePointAt(0).toString(16).toUpperCase().padStart(4, '0')}>`;
+const spellOut = text => text.replace(UNSEEN, symbolOf).replace(/\p{M}/gu, symbolOf);
 
 /* LINE differs from OTHER between `start` and `end`, which split no surrogate pair. */
 function compare(line, other) {
@@ -27,19 +28,39 @@ function compare(line, other) {
 	return {start, end, other};
 }
 
-/* Marks where LINE differs from the most similar of OTHERS. */
+/* Compares LINE with the most similar of OTHERS. */
+function compareWithClosest(line, others) {
+	const changedLength = ({start, end}) => end - start;
+	const comparisons = others.slice(0, CHANGED_LINES_MAX).map(other => compare(line, other));
+	return comparisons.reduce((best, next) => (changedLength(next) < changedLength(best) ? next : best));
+}
+
+/* Splits LINE into its changed and unchanged parts. A changed part is empty where LINE only lacks something that `other` has. */
+function splitAtChanges(line, {start, end, other}) {
+	const otherEnd = end + other.length - line.length;
+	const words = wordsOf(line.slice(start, end));
+	const places = wordDiff(wordsOf(other.slice(start, otherEnd)), words);
+	const parts = [{text: line.slice(0, start)}];
+	let next = 0; // the first of WORDS that is in no part
+	for (const {k, added} of places) {
+		parts.push({text: words.slice(next, k).join('')}, {text: added.join(''), isChanged: true});
+		next = k + added.length;
+	}
+	parts.push({text: words.slice(next).join('') + line.slice(end)});
+	return parts;
+}
+
+/* The children that show LINE, with marks where it differs from the most similar of OTHERS. MARKS_END makes its line end visible. */
 function markChange(line, others, marksEnd) {
 	const show = text => markLineEnd(text, marksEnd && text.endsWith('\n'));
 	if (others.length === 0) return show(shorten(line));
-	const [{start, end, other}] = others.slice(0, CHANGED_LINES_MAX).map(text => compare(line, text))
-		.sort((x, y) => (x.end - x.start) - (y.end - y.start));
-	const context = text => show(line.length > LINE_LENGTH ? shorten(text, CONTEXT_LENGTH) : text);
-	const spell = lookOf(line) === lookOf(other) ? text => text.replace(UNSEEN, symbolOf).replace(/\p{M}/gu, symbolOf) : String;
-	const words = wordsOf(line.slice(start, end));
-	const marks = wordDiff(wordsOf(other.slice(start, end + other.length - line.length)), words)
-		.flatMap(({k, added}, n, all) => [
-			el('mark', ...show(spell(shorten(added.join(''))))), ...context(words.slice(k + added.length, all[n + 1]?.k).join(''))]);
-	return [...context(line.slice(0, start)), ...marks, ...context(line.slice(end))];
+	const comparison = compareWithClosest(line, others);
+	const looksEqual = lookOf(line) === lookOf(comparison.other);
+	return splitAtChanges(line, comparison).flatMap(({text, isChanged}) => {
+		if (!isChanged) return show(line.length > LINE_LENGTH ? shorten(text, CONTEXT_LENGTH) : text);
+		const change = shorten(text);
+		return el('mark', ...show(looksEqual ? spellOut(change) : change));
+	});
 }
 
 /* A removed line has its old number, and all others have their new one. */
@@ -60,6 +81,7 @@ function drawLines(before, after) {
 		if (room > 0 && n > 0 && next < k - CONTEXT_LINES) rows.push(el('hr'));
 		next = Math.max(next, k - CONTEXT_LINES);
 		if (room > 0) addContext(k);
+		/* The added lines get up to half of the room, so that the new text is shown too. */
 		const shown = removed.slice(0, Math.max(room / 2, room - added.length));
 		addChanged('del', '- ', i, shown, added, before);
 		addChanged('ins', '+ ', k, added, removed, after);
