@@ -113,6 +113,12 @@ def test_indenting_hides_no_difference():
             assert rows_of(page, "[1,2]", after)[-1] == AS_JSON + " The white space differs too.", after
 
 
+def test_short_json_shows_all_its_changes():
+    before, after = (json.dumps({"web%d" % n: port for n in range(25)}) for port in (80, 81))
+    with Member() as server, Tab(server) as page:
+        assert rows_of(page, before, after) == ["1- " + before, "1+ " + after]
+
+
 def test_invisible_differences_are_spelled_out():
     with Member() as server, Tab(server) as page:
         for before, after, old, new in (("a", "a ", "a", "a·"), ("\ta", "    a", "→a", "····a"), ("a\n", "a\r\n", "a", "a<CR>"),
@@ -134,7 +140,7 @@ def test_large_changes_are_cut():
 
 def test_removed_lines_leave_room_for_added_ones():
     with Member() as server, Tab(server) as page:
-        assert rows_of(page, json.dumps([80] * 50), "[443, 444]")[38:] == ["39-   80,", "2+   443,", "3+   444", "and 12 more lines", AS_JSON]
+        assert rows_of(page, json.dumps([80] * 150), "[443, 444]")[38:] == ["39-   80,", "2+   443,", "3+   444", "and 112 more lines", AS_JSON]
         assert rows_of(page, "x\n" * 50, "x\r\n" * 50)[19:21] == ["20- x", "1+ x<CR>"]
         assert rows_of(page, "x\n" * 39, "y")[38:] == ["39- x", "1+ y"]
 

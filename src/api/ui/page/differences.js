@@ -89,7 +89,8 @@ function drawLines(before, after) {
 		next = k + added.length;
 		if (room >= 0) addContext(Math.min(next + CONTEXT_LINES, places[n + 1]?.k ?? lines.length));
 	});
-	return rows.length > 0 && el('div.diff', {places: places.length}, ...rows, room < 0 && el('span.hint', `and ${count(-room, 'more line')}`));
+	const isCut = room < 0;
+	return rows.length > 0 && el('div.diff', {places: places.length, isCut}, ...rows, isCut && el('span.hint', `and ${count(-room, 'more line')}`));
 }
 
 /* Returns false if the values are equal. JSON on one line is compared as the panel shows it, unless only its white space differs. */
@@ -98,7 +99,8 @@ export function differences(before, after) {
 	if (values.some(value => value?.includes('\ufffd'))) return el('p.hint', 'binary value');
 	const indented = values.every(value => value?.length <= VALUE_LENGTH && isDocument(value)) &&
 		values.some(value => !value.trim().includes('\n')) && drawLines(...values.map(indentJson));
-	if (!indented) return drawLines(before, after);
+	/* Short values are shown whole if indenting would leave out some of their changes. */
+	if (!indented || (indented.isCut && values.every(value => value.length <= LINE_LENGTH))) return drawLines(before, after);
 	indented.append(el('span.hint', 'Compared as indented JSON.', spacingOf(before) !== spacingOf(after) && ' The white space differs too.'));
 	return indented;
 }
