@@ -97,6 +97,20 @@ def test_a_conflict_shows_both_changes():
             assert page.run("document.querySelector('.effect').clientHeight") == height
 
 
+def test_a_conflict_in_many_places_drops_its_context():
+    text = "".join("line %d\n" % n for n in range(50))
+    with Member() as server:
+        put(server, "/k", text)
+        with Tab(server, "#/k") as page:
+            page.click("button.edit")
+            retype(page, "textarea", text)
+            put(server, "/k", text.replace("5\n", "5\ntheirs\n"))
+            page.press("s", CTRL)
+            page.wait_text("Your text would change 5 places")
+            assert page.run("(box => box.scrollHeight - box.clientHeight)(document.querySelector('.effect'))") == 0
+            look_at(page, "diff-many")
+
+
 def test_indenting_hides_no_difference():
     with Member() as server, Tab(server) as page:
         for old, new in (("12345678901234567890", "12345678901234567891"), ("1.0", "1"), ("1e3", "1000"), ("0", "-0"),

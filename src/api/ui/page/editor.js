@@ -157,6 +157,14 @@ export function newEditor(key, seen, close) {
 		diff.replaceChildren(lines || 'The texts are equal.');
 	}
 
+	/* The height is set once for each conflict, so that typing moves nothing. Context must not push a change out of sight. */
+	function fitDiff() {
+		diff.style.height = '';
+		diff.classList.remove('no-context');
+		if (diff.scrollHeight > diff.clientHeight) diff.classList.add('no-context');
+		diff.style.height = `${diff.scrollHeight + 2}px`; // with its border
+	}
+
 	/* Each conflict gets a new button, which no second click or key reaches. */
 	function showConflict({now}) {
 		conflict = {now};
@@ -167,7 +175,7 @@ export function newEditor(key, seen, close) {
 		theirs.replaceChildren(...markLineEnd(now?.value ?? ''));
 		element.classList.add('conflict', 'full');
 		drawDiff();
-		diff.style.height = `${diff.scrollHeight + 2}px`; // with its border; set once, so that typing moves nothing
+		fitDiff();
 		if (now) readFacts(key).then(facts => showTtl(facts?.ttl), () => {}); // Overwrite keeps their TTL
 	}
 
