@@ -111,6 +111,18 @@ def test_a_conflict_in_many_places_drops_its_context():
             look_at(page, "diff-many")
 
 
+def test_a_large_conflict_leaves_room_to_edit():
+    with Member() as server:
+        put(server, "/k", "old\n" * 50)
+        with Tab(server, "#/k", width=1366, height=620) as page:
+            page.click("button.edit")
+            retype(page, "textarea", "mine\n" * 50)
+            put(server, "/k", "theirs\n" * 50)
+            page.press("s", CTRL)
+            page.wait_text("Your text would change")
+            assert page.run("document.querySelector('textarea').clientHeight") >= 200
+
+
 def test_indenting_hides_no_difference():
     with Member() as server, Tab(server) as page:
         for old, new in (("12345678901234567890", "12345678901234567891"), ("1.0", "1"), ("1e3", "1000"), ("0", "-0"),
