@@ -2,6 +2,7 @@
 #include "service/install/install_priv.h"
 
 #include "base/listen.h"
+#include "base/proto/member_address.h"
 #include "net/tls/compare.h"
 #include "server/serve/options_table.h"
 #include "service/install/certificate.h"
@@ -150,16 +151,53 @@ static int check_continuity(struct install *in)
     return host_advise(next, "Correct data-dir in the copse.yaml that you send.");
 }
 
-static size_t count_commas(const char *text)
+/* Whether this host of a URL changes when the member moves. A member that has a name listens on
+ * every address. */
+static bool is_own_host(const struct options *o, const char *host)
 {
-    size_t n = 0;
+    struct member_address own = {0};
 
-    for (; text != NULL && *text != '\0'; text++)
-        n += *text == ',';
-    return n;
+    if (o->advertise_peer.n == 0)
+        return false;
+    if (strcmp(host, "0.0.0.0") != 0)
+        return strcmp(host, o->advertise_peer.host[0]) == 0;
+    return member_address_read_host(&own, span_of(o->advertise_peer.host[0]), NULL) == 0 &&
+           own.address_bytes == 0;
 }
 
-/* In a move, init writes one URL for each port. Any more, such as 127.0.0.1, are the user's. */
+/* Returns NULL for other settings than the four that init writes for an address. */
+static const struct url_list *urls_of(const struct options *o, size_t row)
+{
+    if (row == OPTIONS_ROW(listen_client_urls))
+        return &o->listen_client;
+    if (row == OPTIONS_ROW(advertise_client_urls))
+        return &o->advertise_client;
+    if (row == OPTIONS_ROW(listen_peer_urls))
+        return &o->listen_peer;
+    return row == OPTIONS_ROW(initial_advertise_peer_urls) ? &o->advertise_peer : NULL;
+}
+
+/* A move changes the member's own host and the ports. Other hosts, such as 127.0.0.1, are the
+ * user's choice, and so is the scheme. */
+static bool move_keeps_urls(const struct install *in, size_t row)
+{
+    const struct url_list *old = urls_of(&in->host->options, row);
+    const struct url_list *fresh = urls_of(&in->next.options, row);
+
+    if (old == NULL)
+        return true;
+    for (unsigned i = 0; i < old->n; i++) {
+        bool moves = is_own_host(&in->host->options, old->host[i]), is_kept = false;
+
+        for (unsigned k = 0; k < fresh->n && !is_kept; k++)
+            is_kept = old->tls[i] == fresh->tls[k] &&
+                      (moves || strcmp(old->host[i], fresh->host[k]) == 0);
+        if (!is_kept)
+            return false;
+    }
+    return fresh->n >= old->n;
+}
+
 static bool is_meant_to_change(const struct install *in, size_t row)
 {
     enum identity_part part = identity_part_of(row);
@@ -167,8 +205,7 @@ static bool is_meant_to_change(const struct install *in, size_t row)
     if (!in->is_this_member)
         return part != IDENTITY_NONE || row == OPTIONS_ROW(config_file);
     if (part == IDENTITY_ADDRESS && changes_address(in))
-        return count_commas(in->next.options.given[row]) >=
-               count_commas(in->host->options.given[row]);
+        return move_keeps_urls(in, row);
     return part == IDENTITY_FOUNDING;
 }
 

@@ -161,6 +161,8 @@ int service_install(struct host *h, const struct opts *o)
         rv = check(in);
     if (rv == 0 && opts_flag(o, "dry-run")) {
         print_losses(in, "It would drop");
+        if (in->losses.len > 0)
+            printf("The installation needs --overwrite too.\n");
         printf("This host can take the files of %s. Nothing was changed.\n", in->next.options.name);
     } else if (rv == 0) {
         rv = change(in);
