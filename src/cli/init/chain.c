@@ -20,6 +20,12 @@ struct buf *chain_add(struct chain *c, const char *text)
     return &c->lines;
 }
 
+void chain_only_if(struct chain *c, const char *variable)
+{
+    buf_printf(chain_add(c, "test "), "\"${%s-}\" = yes", variable);
+    c->condition = variable;
+}
+
 void chain_add_url(struct chain *c, const struct planned_member *m, enum member_port port)
 {
     buf_lit(&c->lines, " '");
@@ -51,7 +57,8 @@ void chain_on_host(struct chain *c, const struct planned_member *m, const char *
     char quote = strchr(command, '\'') != NULL ? '"' : '\'';
 
     if (chain_is_service(c, m))
-        buf_printf(chain_add(c, "ssh -n "), "%s $SUDO %c%s%c", m->at.host, quote, command, quote);
+        buf_printf(chain_add(c, "ssh -n "), "%s ${SUDO-} %c%s%c", m->at.host, quote, command,
+                   quote);
 }
 
 void chain_install(struct chain *c, const struct planned_member *m, const char *files,
@@ -60,7 +67,7 @@ void chain_install(struct chain *c, const struct planned_member *m, const char *
     if (!chain_is_service(c, m))
         return;
     settings_path(chain_add(c, "tar -chf - -C "), c->dir, "", m->name);
-    buf_printf(&c->lines, " %s | ssh %s $SUDO 'copse service install%s'", files, m->at.host,
+    buf_printf(&c->lines, " %s | ssh %s ${SUDO-} 'copse service install%s'", files, m->at.host,
                options);
 }
 
@@ -70,6 +77,16 @@ void chain_by_hand(struct chain *c, const struct planned_member *m, const char *
         return;
     buf_printf(chain_add(c, "# "), "%s: %s", m->name, task);
     c->has_manual_step = true;
+}
+
+/* A script with set -e stops only if the last command of a list fails, so that command must run
+ * after every failure. */
+static void add_end(const struct chain *c, struct buf *out)
+{
+    if (c->condition != NULL)
+        buf_printf(out, " || test \"${%s-}\" != yes", c->condition);
+    else
+        buf_lit(out, " || false");
 }
 
 void chain_flush(struct chain *c, struct buf *out)
@@ -85,9 +102,14 @@ void chain_flush(struct chain *c, struct buf *out)
     for (struct span rest = span_from(buf_as_span(&c->lines), 1); rest.len > 0;) {
         struct span line = span_cut(&rest, '\0');
 
-        buf_printf(out, "  %.*s%s\n", (int)line.len, line.ptr,
-                   rest.len > 0 && !c->has_manual_step ? " &&" : "");
+        buf_printf(out, "  %.*s", (int)line.len, line.ptr);
+        if (!c->has_manual_step && rest.len > 0)
+            buf_lit(out, " &&");
+        else if (!c->has_manual_step)
+            add_end(c, out);
+        buf_char(out, '\n');
     }
     buf_fini(&c->lines);
+    c->condition = NULL;
     c->has_manual_step = false;
 }

@@ -11,6 +11,7 @@ struct chain {
     const char *dir;                   /* init's directory */
     const struct member_list *members; /* after the change */
     struct buf lines;                  /* each begins with a zero byte */
+    const char *condition;             /* the variable of chain_only_if, or NULL */
     bool has_manual_step;
 };
 
@@ -19,6 +20,8 @@ bool chain_is_service(const struct chain *c, const struct planned_member *m);
 
 /* Begins a line with `text`, and returns the buffer to which the caller may append the rest. */
 struct buf *chain_add(struct chain *c, const char *text);
+/* Begins a chain that runs only if this variable of the shell is "yes". */
+void chain_only_if(struct chain *c, const char *variable);
 /* Appends a space and the member's URL to the last line. */
 void chain_add_url(struct chain *c, const struct planned_member *m, enum member_port port);
 /* Begins a command that goes only to this member. */

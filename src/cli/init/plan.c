@@ -218,6 +218,23 @@ static int inherit_from_others(struct plan *plan, const struct planned_member *m
     return rc;
 }
 
+/* The user's own URLs may not exist on the new host, so they are named, and not kept. */
+static void replace_urls(struct plan *plan, const struct planned_member *m, struct buf *yaml)
+{
+    const struct planned_member *old = member_list_find(&plan->change.before, span_of(m->name));
+    struct buf edited = {0};
+
+    if (old != NULL)
+        settings_list_edited_urls(&edited, buf_as_span(yaml), old);
+    if (edited.len > 0)
+        buf_printf(&plan->steps,
+                   "The new address has replaced your own URLs in %s/%s/copse.yaml.\nBefore you go "
+                   "on, put back those that you still need, but no old address.\n%s\n",
+                   plan->folder.path, m->name, buf_cstr(&edited));
+    buf_fini(&edited);
+    settings_set_urls(yaml, m);
+}
+
 /* Creates or updates the directory of this member of the new list. The user may have moved some of
  * its files to a host that is now lost. */
 static int plan_member(struct plan *plan, size_t number, struct err *e)
@@ -243,7 +260,7 @@ static int plan_member(struct plan *plan, size_t number, struct err *e)
             return e->code;
     }
     if (lacks_yaml || change_is_new_address(c, m))
-        settings_set_urls(yaml, m);
+        replace_urls(plan, m, yaml);
     settings_set_cluster(yaml, &c->after, number >= c->first_joining ? number + 1 : c->after.n,
                          c->before.n > 0);
     if (lacks_yaml && inherit_from_others(plan, m, yaml, e) != 0)

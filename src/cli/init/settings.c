@@ -1,5 +1,6 @@
 #include "cli/init/settings.h"
 
+#include "base/settings_yaml.h"
 #include "base/shell_word.h"
 #include "cli/init/certificates.h"
 #include "cli/init/yaml_edit.h"
@@ -57,6 +58,30 @@ void settings_set_urls(struct buf *yaml, const struct planned_member *m)
 {
     set_urls(yaml, m, CLIENT_PORT, "listen-client-urls", "advertise-client-urls");
     set_urls(yaml, m, PEER_PORT, "listen-peer-urls", "initial-advertise-peer-urls");
+}
+
+void settings_list_edited_urls(struct buf *out, struct span yaml, const struct planned_member *m)
+{
+    struct settings_yaml edited = {0}, original = {0};
+    struct buf text = {0};
+
+    buf_span(&text, yaml);
+    settings_set_urls(&text, m);
+
+    bool is_readable = settings_yaml_read(&edited, "", yaml, NULL) == 0 &&
+                       settings_yaml_read(&original, "", buf_as_span(&text), NULL) == 0;
+
+    /* An edit keeps the order of the settings, and adds missing ones at the end. */
+    for (size_t i = 0; is_readable && i < edited.n && i < original.n; i++) {
+        struct yaml_setting *s = &edited.settings[i];
+
+        if (s->kind == YAML_SETTING_VALUE &&
+            !span_eq(buf_as_span(&s->value), buf_as_span(&original.settings[i].value)))
+            buf_printf(out, "%s was %s\n", buf_cstr(&s->name), buf_cstr(&s->value));
+    }
+    settings_yaml_fini(&edited);
+    settings_yaml_fini(&original);
+    buf_fini(&text);
 }
 
 void settings_set_cluster(struct buf *yaml, const struct member_list *list, size_t n, bool exists)

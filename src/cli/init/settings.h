@@ -13,6 +13,8 @@
  * the text cannot be read (yaml_edit.h). */
 void settings_member(struct buf *yaml, const struct planned_member *m, const char *root_hash);
 void settings_set_urls(struct buf *yaml, const struct planned_member *m);
+/* Appends a line for each setting in `yaml` whose URLs differ from those that init gives `m`. */
+void settings_list_edited_urls(struct buf *out, struct span yaml, const struct planned_member *m);
 /* The cluster consists of the first `n` members of `list`. */
 void settings_set_cluster(struct buf *yaml, const struct member_list *list, size_t n, bool exists);
 

@@ -46,7 +46,7 @@ def lasts(top, name, days):
 def test_a_new_cluster(top):
     done = init(top, "p", "m1=10.0.0.1", "m2=[FD00:0::2]:3000", "m3=DB3.example.com:4000:5000")
     assert not done.stderr and "--renew --days 825" in done.stdout, done
-    assert "\n  tar -chf - -C p/m2 . | ssh fd00::2 $SUDO 'copse service install --new-cluster' &&\n" in done.stdout, done
+    assert "\n  tar -chf - -C p/m2 . | ssh fd00::2 ${SUDO-} 'copse service install --new-cluster' &&\n" in done.stdout, done
     files = contents(top)
     modes = {"p/ca.pem": 0o644, "p/admin/ca-key.pem": 0o600, "p/admin/password": 0o600, "p/admin/env": 0o600, "p/admin/members": 0o644}
     for m in "m1", "m2", "m3":

@@ -24,7 +24,7 @@ THREE = "m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3"
 LOG_IN = [".", "prod/admin/env"]
 # `ssh HOST true` only waits for a host. If tar fails, the installation refuses its input.
 STAND_INS = """call() { echo "$*" >>calls; [ "$(wc -l <calls)" -ne %d ] && echo members up; }
-ssh() { [ "$3" = true ] || call ssh "$@"; }
+ssh() { [ "${3-}" = true ] || call ssh "$@"; }
 copse() { call copse "$@"; }
 tar() { :; }
 """
@@ -33,7 +33,7 @@ tar() { :; }
 def words_of(command):
     """As root needs them. With sudo, the patterns of a command need a shell of their own."""
     command = re.sub(r'"sh -c (.*)"', lambda found: found[1].replace("\\$", "$"), command)
-    return shlex.split(command.replace(" $SUDO", ""))
+    return shlex.split(command.replace(" ${SUDO-}", ""))
 
 
 def written(name, numbers, hosts=None, true=frozenset()):
@@ -231,6 +231,24 @@ def test_no_command_runs_after_a_failure(top):
         assert status == 0 and len(calls) >= 2, script
         for number in range(1, len(calls) + 1):
             assert calls_of(top, script, failing=number) == (calls[:number], 1), script
+
+
+def test_a_strict_script_stops_only_after_a_failure(top):
+    for script in scripts_for_services(top):
+        strict = "set -eu\n%s\ncopse next" % script
+        calls, status = calls_of(top, strict)
+        assert status == 0 and calls[-1] == "copse next", script
+        for number in range(1, len(calls)):
+            assert calls_of(top, strict, failing=number) == (calls[:number], 1), script
+
+
+def test_a_move_names_the_edited_urls_that_it_replaces(top):
+    init(top, "init", "prod", *THREE.split())
+    path = pathlib.Path(top, "prod/m1/copse.yaml")
+    path.write_text(re.sub(r"listen-client-urls: .*", "listen-client-urls: [https://0.0.0.0:2379]", path.read_text("ascii")), "ascii")
+    before_commands = init(top, "init", "prod", "--move", "m1=10.0.0.5").partition("\n  ")[0]
+    assert re.findall(r"^\S+-urls .*", before_commands, re.M) == ["listen-client-urls was https://0.0.0.0:2379"]
+    assert "-urls" not in init(top, "init", "prod", "--move", "m2=10.0.0.6")
 
 
 def test_sudo_covers_all_that_runs_on_a_host(top):

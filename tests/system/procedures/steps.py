@@ -80,7 +80,7 @@ class Printed:
         self.left = printed_commands(sh(self.what), same_host)
         assert self.left, self.what + " prints no command"
         for host in site.hosts_with_old_ca:
-            install = host + " $SUDO 'copse service install"
+            install = host + " ${SUDO-} 'copse service install"
             self.replace(install, install + " --overwrite")  # as its refusal would advise
 
     def replace(self, old, new):
