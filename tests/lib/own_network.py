@@ -17,6 +17,9 @@ A, SRV = 1, 33
 
 def own_network(scratch):
     """False where the system does not allow it."""
+    resolver = os.path.join(scratch, "resolv.conf")
+    with open(resolver, "w", encoding="ascii") as f:
+        f.write("nameserver 127.0.0.1\n")
     libc = ctypes.CDLL(None, use_errno=True)
     uid, gid = os.getuid(), os.getgid()
     if libc.unshare(CLONE_NEWUSER | CLONE_NEWNS | CLONE_NEWNET) != 0:
@@ -25,9 +28,6 @@ def own_network(scratch):
         for name, text in ("setgroups", "deny"), ("uid_map", "0 %d 1" % uid), ("gid_map", "0 %d 1" % gid):
             with open("/proc/self/" + name, "w", encoding="ascii") as f:
                 f.write(text)
-        resolver = os.path.join(scratch, "resolv.conf")
-        with open(resolver, "w", encoding="ascii") as f:
-            f.write("nameserver 127.0.0.1\n")
         if libc.mount(b"none", b"/", None, MS_REC | MS_PRIVATE, None) != 0 or \
                 libc.mount(resolver.encode(), os.path.realpath("/etc/resolv.conf").encode(), None, MS_BIND, None) != 0:
             return False

@@ -5,11 +5,11 @@
 import fcntl
 import os
 import re
-import shutil
 import subprocess
 import sys
 
 from lib.harness import Skipped
+from lib.probes import probe
 
 # The oldest first. Three commits call themselves 0.1.0; they know the cluster levels 1, 2 and 4.
 RELEASES = {"0.1a": "5a1ec76", "0.1b": "54470cf", "0.1c": "ee633a2", "1.0.0": "6890be6", "1.1.0": "ab427a2", "1.2.0": "6389a3c",
@@ -69,8 +69,13 @@ def run(script, *words):
     assert done.returncode == 0, done.stdout.decode("utf-8", "replace")[-3000:]
 
 
+def needs_history():
+    """Only the first release decides on a skip, so that a mistyped later one fails."""
+    probe("reading of old commits", "git", "-C", os.environ["TOP_SRCDIR"], "cat-file", "-e", RELEASES["0.1a"] + "^{commit}")
+
+
 def released_program(version):
-    """Its path. Built once, in the plain build for the sanitizers' builds too. Raises Skipped where git does not have the commit."""
+    """Its path. Built once, in the plain build for the sanitizers' builds too. Raises Skipped where git lacks the history."""
     commit = RELEASES[version]
     if os.environ.get("TESTS_SUITE") == "quick":
         raise Skipped("the quick tests build no old commit")
@@ -79,9 +84,7 @@ def released_program(version):
         build = os.path.dirname(build)
     here = os.path.join(build, "tests", "released", commit)
     program = os.path.join(here, "src", "copse")
-    if not shutil.which("git") or subprocess.run(["git", "-C", top, "cat-file", "-e", commit + "^{commit}"],
-                                                 stderr=subprocess.DEVNULL, check=False).returncode != 0:
-        raise Skipped("git does not have commit " + commit)
+    needs_history()
     os.makedirs(os.path.dirname(here), exist_ok=True)
     with open(here + ".lock", "w", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # another test may be building it

@@ -122,13 +122,17 @@ def test_three(top):
             check_answers(m, expected)
 
 
+def three(_top):
+    """Takes the place of test_three where that cannot run, so that the skip is counted."""
+    raise harness.Skipped("no network of its own")
+
+
 def main():
     scratch = tempfile.mkdtemp(prefix="copse-released-")
     try:
         tests = harness.cases()
         if not own_network(scratch):
-            print("no network of its own: the cluster is left out")
-            tests.remove(test_three)
+            tests[tests.index(test_three)] = three
         status = 0
         for archive in sorted(glob.glob(os.path.join(HERE, "released", "*.tar.xz"))):
             top = os.path.join(scratch, os.path.basename(archive))

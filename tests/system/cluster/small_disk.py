@@ -6,16 +6,17 @@ import tempfile
 
 from lib.harness import check_names
 from lib.loader import LAUNCHER
+from lib.probes import needs_mounts
 
 ROOM_MIB = 48  # for the data, of which the log takes 5 at first and 16 soon
 INSIDE = "COPSE_TEST_INSIDE"
-SKIPPED = 77
 
 
 def enter(program, disks=1, room_mib=ROOM_MIB):
     """Starts PROGRAM anew where it may mount, on a small file system that INSIDE names, or with several: 1 and so on in
     that. Gives the exit code."""
     check_names(sys.argv[1:])
+    needs_mounts()
     top = tempfile.mkdtemp(prefix="copse-full-")
     mount = 'mount -t tmpfs -o size=%dm copse-test "$0"' % room_mib
     for i in range(1, disks + 1 if disks > 1 else 1):
@@ -23,15 +24,6 @@ def enter(program, disks=1, room_mib=ROOM_MIB):
     mount += ' && exec "$@"'
     may = ["unshare", "--user", "--map-root-user", "--mount", "sh", "-c", mount, top]
     try:
-        try:
-            tried = subprocess.run(may + ["true"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                   timeout=60)
-            refusal = tried.stdout.decode("utf-8", "replace").strip() if tried.returncode else None
-        except OSError as e:
-            refusal = str(e)
-        if refusal is not None:
-            print("skipped: no small file system can be mounted here: " + refusal)
-            return SKIPPED
         command = may + [sys.executable, LAUNCHER, os.path.abspath(program)]
         return subprocess.run(command, env=dict(os.environ, **{INSIDE: top})).returncode
     finally:
