@@ -226,11 +226,14 @@ static void replace_urls(struct plan *plan, const struct planned_member *m, stru
 
     if (old != NULL)
         settings_list_edited_urls(&edited, buf_as_span(yaml), old);
-    if (edited.len > 0)
+    if (edited.len > 0) {
+        buf_lit(&plan->steps, "init has replaced the URLs that you had edited in ");
+        settings_path(&plan->steps, plan->folder.path, m->name, "copse.yaml");
         buf_printf(&plan->steps,
-                   "The new address has replaced your own URLs in %s/%s/copse.yaml.\nBefore you go "
-                   "on, put back those that you still need, but no old address.\n%s\n",
-                   plan->folder.path, m->name, buf_cstr(&edited));
+                   ".\nBefore you go on, repeat the edits that you still need, with the new "
+                   "address.\n%s\n",
+                   buf_cstr(&edited));
+    }
     buf_fini(&edited);
     settings_set_urls(yaml, m);
 }

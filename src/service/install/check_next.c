@@ -151,16 +151,16 @@ static int check_continuity(struct install *in)
     return host_advise(next, "Correct data-dir in the copse.yaml that you send.");
 }
 
-/* Whether this host of a URL changes when the member moves. A member that has a name listens on
- * every address. */
-static bool is_own_host(const struct options *o, const char *host)
+/* init writes one https URL with the member's host. A member that has a name listens on every
+ * address. */
+static bool is_from_init(const struct options *o, const struct url_list *urls)
 {
     struct member_address own = {0};
 
-    if (o->advertise_peer.n == 0)
+    if (urls->n != 1 || !urls->tls[0] || o->advertise_peer.n == 0)
         return false;
-    if (strcmp(host, "0.0.0.0") != 0)
-        return strcmp(host, o->advertise_peer.host[0]) == 0;
+    if (strcmp(urls->host[0], "0.0.0.0") != 0)
+        return strcmp(urls->host[0], o->advertise_peer.host[0]) == 0;
     return member_address_read_host(&own, span_of(o->advertise_peer.host[0]), NULL) == 0 &&
            own.address_bytes == 0;
 }
@@ -177,25 +177,15 @@ static const struct url_list *urls_of(const struct options *o, size_t row)
     return row == OPTIONS_ROW(initial_advertise_peer_urls) ? &o->advertise_peer : NULL;
 }
 
-/* A move changes the member's own host and the ports. Other hosts, such as 127.0.0.1, are the
- * user's choice, and so is the scheme. */
-static bool move_keeps_urls(const struct install *in, size_t row)
+/* In a move, init replaces the URLs. Users who had edited them must edit the new ones too. */
+static bool move_keeps_edits(const struct install *in, size_t row)
 {
-    const struct url_list *old = urls_of(&in->host->options, row);
-    const struct url_list *fresh = urls_of(&in->next.options, row);
+    const struct options *old = &in->host->options, *fresh = &in->next.options;
+    const struct url_list *before = urls_of(old, row), *after = urls_of(fresh, row);
 
-    if (old == NULL)
+    if (before == NULL || is_from_init(old, before))
         return true;
-    for (unsigned i = 0; i < old->n; i++) {
-        bool moves = is_own_host(&in->host->options, old->host[i]), is_kept = false;
-
-        for (unsigned k = 0; k < fresh->n && !is_kept; k++)
-            is_kept = old->tls[i] == fresh->tls[k] &&
-                      (moves || strcmp(old->host[i], fresh->host[k]) == 0);
-        if (!is_kept)
-            return false;
-    }
-    return fresh->n >= old->n;
+    return after->n >= before->n && !is_from_init(fresh, after);
 }
 
 static bool is_meant_to_change(const struct install *in, size_t row)
@@ -205,7 +195,7 @@ static bool is_meant_to_change(const struct install *in, size_t row)
     if (!in->is_this_member)
         return part != IDENTITY_NONE || row == OPTIONS_ROW(config_file);
     if (part == IDENTITY_ADDRESS && changes_address(in))
-        return move_keeps_urls(in, row);
+        return move_keeps_edits(in, row);
     return part == IDENTITY_FOUNDING;
 }
 
