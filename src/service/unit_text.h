@@ -2,10 +2,7 @@
 #pragma once
 
 #include "base/buf.h"
-
-#define VARIABLES_DIR  "/etc/default"
-#define VARIABLES_FILE VARIABLES_DIR "/copse"
-#define SETTINGS_DIR   "/etc/copse"
+#include "base/service_paths.h"
 
 /* What a copy of the unit reads in place of the host's files. NULL means the host's own. */
 struct unit_trial {
