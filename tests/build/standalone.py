@@ -2,6 +2,7 @@
 # suites: none
 """The static program needs nothing from the machine. tools/test-release runs this, in a network of its own."""
 import hashlib
+import http.client
 import os
 import shutil
 import struct
@@ -71,6 +72,18 @@ def test_archive_has_all_that_the_version_names(*_):
         "bin/copse", "lib/systemd/system/copse.service", "share/man/man1/copse.1", "share/bash-completion/completions/copse",
         "lib/systemd/system/copse-backup.timer", "lib/tmpfiles.d/copse.conf", "share/doc/copse/contrib/systemd/copse.logrotate",
         "libexec/copse/copse-backup", *("share/doc/copse/libraries/%s.copyright" % library for library in libraries)}
+
+
+def test_a_space_in_a_url_loses_no_value(*_):
+    """After HTTP 301, curl repeats a write without its body. A patch in contrib/release makes libmicrohttpd answer 307."""
+    with Member() as m:
+        m.put("/motd", "hello world")
+        for method, status in (b"GET", 301), (b"HEAD", 301), (b"PUT", 307), (b"POST", 307), (b"PATCH", 307), (b"DELETE", 307):
+            with m.connect() as s, http.client.HTTPResponse(s) as response:
+                s.sendall(method + b" /v2/keys/motd?prevValue=hello world HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nvalue=bye")
+                response.begin()
+                assert (response.status, response.headers["Location"]) == (status, "/v2/keys/motd?prevValue=hello%20world"), method
+        assert m.get("/motd") == "hello world"
 
 
 def test_names_resolve_without_modules(scratch, name_server):
