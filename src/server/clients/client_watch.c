@@ -101,8 +101,18 @@ static bool count_missed(struct client_watch *s, unsigned news)
 {
     if ((news & NEWS_HORIZON) && subscription_is_too_slow(&s->stream.watch.subscription))
         return true;
-    return watch_stream_has_unread(&s->stream) && (news & NEWS_EVENTS) &&
-           httpd_stream_is_stalled(&s->client->conn) && ++s->missed >= LIMIT_WATCHER_WRITES;
+    if (!watch_stream_has_unread(&s->stream) || !(news & NEWS_EVENTS) ||
+        !httpd_stream_is_stalled(&s->client->conn))
+        return false;
+    if (s->missed == 0)
+        s->received_bytes = httpd_received_bytes(&s->client->conn);
+    if (++s->missed < LIMIT_WATCHER_WRITES)
+        return false;
+    if (httpd_received_bytes(&s->client->conn) == s->received_bytes)
+        return true;
+    /* The client is reading, but a long send queue takes more only after much of it has left. */
+    s->missed = 0;
+    return false;
 }
 
 static void report_stuck(const struct client_watch *s)

@@ -27,6 +27,7 @@ struct client_watch {
     /* A large server-sent event leaves in three pieces, so that it needs no copy. */
     enum { PIECE_HEAD, PIECE_JSON, PIECE_END } next_piece;
     unsigned missed;       /* how often events have come since it stalled */
+    uint64_t received_bytes; /* by the client, when the first of them came */
     struct watch_memory memory;
     uint64_t spoke_s;      /* when a line was queued last, monotonic */
     uint64_t end_ns;       /* when the time-out ends it, monotonic; UINT64_MAX: never */

@@ -360,6 +360,34 @@ TEST(slow_stream_is_cut)
     close(fd);
 }
 
+/* It reads so slowly that its socket takes nothing for more than LIMIT_WATCHER_WRITES events. */
+TEST(steady_reader_is_not_cut)
+{
+    enum { EVENTS = 12 * LIMIT_WATCHER_WRITES, BYTES = 10000, EVENTS_PER_READ = 3 };
+    struct answer a = {0};
+    int fd = client_open(), buffer_bytes = 64 * 1024;
+
+    /* With a larger buffer, the client's kernel would acknowledge its reads less often. */
+    ck_assert_int_eq(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &buffer_bytes, sizeof(buffer_bytes)), 0);
+    watch(fd, "?stream");
+    client_read_head(fd, &a);
+    fake_forget(b.engine);
+
+    int other = client_open();
+
+    for (unsigned sent = 0; sent < EVENTS; sent++) {
+        fake_emit(b.engine, KEY, 1, BYTES);
+        client_send(other, GET_ONE); /* so that the server sees each event on its own */
+        client_read(other, "GET", &a);
+        if (sent % EVENTS_PER_READ == 0)
+            ck_assert(client_read_chunk(fd, &a));
+    }
+    ck_assert_uint_eq(overflows(), 0);
+    answer_fini(&a);
+    close(other);
+    close(fd);
+}
+
 /* Not held up by those beside them that have gone or do not read. */
 TEST(events_reach_those_who_read)
 {
