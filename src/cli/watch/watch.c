@@ -104,8 +104,9 @@ static int open_stream(struct session *s, struct waiter *w, struct fail *f)
 
     int rc = change_stream_open(s, &w->stream, w->key, w->recursive, since, f);
 
-    /* A guest may have the right to a classic recursive wait, but not to /v2/watch. */
-    if (f->code == V2_UNAUTHORIZED && w->recursive)
+    /* A guest may have the right to a classic recursive wait, but not to /v2/watch. After a
+     * revoked stream, the refusal is final. */
+    if (f->code == V2_UNAUTHORIZED && w->recursive && !w->stream.was_revoked)
         rc = 0;
     if (rc == 0 && !w->stream.open && w->resumes)
         rc = change_stream_poll(s, &w->stream, w->key, w->recursive, w->next_index - 1, f);

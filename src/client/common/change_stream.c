@@ -153,9 +153,13 @@ int change_stream_next(struct session *s, struct change_stream *c, struct change
         out->kind = kind_of(&out->event);
         return 0;
     }
-    /* Another member may have a leader, and the next request may have the right password. */
-    if (f->code == V2_RAFT_INTERNAL ||
-        (f->code == V2_UNAUTHORIZED && client_reload_password(&s->client))) {
+
+    bool has_new_password = f->code == V2_UNAUTHORIZED && client_reload_password(&s->client);
+
+    c->was_revoked = f->code == V2_UNAUTHORIZED && !is_polled;
+    /* Another member may have a leader, and the next request may have the right password. A server
+     * also revokes a stream if the same password is set again, so only a new request can tell. */
+    if (f->code == V2_RAFT_INTERNAL || has_new_password || c->was_revoked) {
         f->cause = FAIL_CUT;
         f->stage = FAIL_BEGUN;
         f->code = 0;

@@ -8,6 +8,7 @@ struct change_stream {
     bool has_pulse;       /* set by the caller: notice a frozen member within seconds */
     uint64_t deadline_ns; /* set by the caller: for the next line; 0: none */
     bool open;
+    bool was_revoked; /* the server has ended the last stream after a change of the accounts */
     struct http_reply reply;
     struct polled_changes polled; /* instead of an open REPLY */
     uint64_t index;               /* the server's when the stream began */
@@ -40,9 +41,9 @@ int change_stream_ask(struct client *client, struct client_request request,
 /* Opens it without such a route: with one request for each change. */
 int change_stream_poll(struct session *s, struct change_stream *c, const char *key, bool tree,
                        uint64_t since, struct fail *f) CP_MUST_CHECK;
-/* Waits for the next line. ERR_NET at FAIL_BEGUN: the connection is lost; else an error of the
- * server. The stream is closed then. It stays open if only the deadline has passed, or the wait was
- * woken. */
+/* Waits for the next line. ERR_NET at FAIL_BEGUN: the stream is lost or revoked, so open it again;
+ * else an error of the server. The stream is closed then. It stays open if only the deadline has
+ * passed, or the wait was woken. */
 int change_stream_next(struct session *s, struct change_stream *c, struct change_line *out,
                        struct fail *f) CP_MUST_CHECK;
 void change_stream_close(struct session *s, struct change_stream *c);

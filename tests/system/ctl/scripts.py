@@ -2,6 +2,7 @@
 # suites: quick address
 """What shell scripts rely on: get --default, lock --at-least, exec-watch after lost changes, recursive reads with the permissions of
 --read, and the warning of push about file modes."""
+import contextlib
 import json
 import pathlib
 import shlex
@@ -174,6 +175,22 @@ def test_such_a_watch_ends_with_either_pattern():
                 client.says("for " + name)
                 m.ctl("role", "revoke", "--path", pattern, "--read", name)
                 assert client.ended() == 4
+
+
+def test_watchers_outlast_the_same_password_but_no_other():
+    show = "--", "sh", "-c", 'echo "$ETCD_WATCH_VALUE"'
+    with Member() as m, contextlib.ExitStack() as stack:
+        m.enable_accounts(ann=(["/shop", "/shop/*"], []))
+        after = "--after-index", str(m.put("/shop/k"))
+        clients = [stack.enter_context(Background(m.ctl_words("-u", "ann:annpw", *words))) for words in (
+            ("watch", "-f", *after, "/shop/k"), ("exec-watch", "-r", *after, "/shop", *show),
+            ("exec-watch", "-r", "--index-file", m.dir + "/index", "/shop", *show))]
+        for value, password in ("first", "annpw"), ("second", "annpw"), ("third", "another"):
+            m.put("/shop/k", value)
+            for client in clients:
+                client.says(value)
+            m.ctl("user", "passwd", "ann", input=password + "\n")
+        assert [client.ended() for client in clients] == [4, 4, 4]
 
 
 # ---- push ----
