@@ -27,3 +27,7 @@ void disk_advise_command(struct err *e, const char *advice);
  * only full. After any other failure nobody knows what the disk holds, so this ends the process
  * with WAL_EXIT_CODE. */
 int disk_full_or_die(const char *path, const char *what, int rv) CP_MUST_CHECK;
+
+/* For files of one data directory that name different owners. No option can mend that. */
+#define DISK_MIXED_ADVICE                                                                          \
+    "The files of two clusters or members may be mixed here. A backup needs an empty directory"

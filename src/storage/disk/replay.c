@@ -115,8 +115,7 @@ static int check_owner(struct reading *r)
         return 0;
     return err_set(r->e, ERR_FOREIGN,
                    "%s: belongs to member %" PRIx64 " of cluster %" PRIx64
-                   ", not to member %" PRIx64 " of cluster %" PRIx64
-                   "; give another --data-dir, or the peer URLs and token this one was made with",
+                   ", not to member %" PRIx64 " of cluster %" PRIx64 ". " DISK_MIXED_ADVICE,
                    r->path, h->member_id, h->cluster_id, member, cluster);
 }
 

@@ -91,6 +91,19 @@ def test_restore_beside_old_folders():
         assert m.start().ctl("get", "/a").stdout == "saved\n"
 
 
+def test_a_backup_is_copied_over_old_data():
+    with Member("--snapshot-count", "20") as m:
+        saved = os.path.join(m.dir, "saved")
+        assert copse("backup", "--data-dir", m.data, "--backup-dir", saved)[0] == 0
+        for _ in range(20):
+            m.put("/a")
+        m.logs("snapshot.taken")
+        assert m.stop() == 0
+        shutil.copytree(saved, m.data, dirs_exist_ok=True)
+        assert m.launch(None, "--force-new-cluster").ended() == 1
+        assert "may be mixed here. A backup needs an empty directory" in m.log()
+
+
 def test_words_of_the_offline_commands():
     with Member() as m:
         for n in range(12):

@@ -63,12 +63,10 @@ static int restore_one(struct snapshotter *s, struct snapfile_id id, int64_t *ti
     if (rv != 0)
         return rv;
     if (r.head.cluster_id != conf->cluster_id) {
-        rv = err_set(
-            err, ERR_FOREIGN,
-            "the snapshots in %s belong to cluster %llx, not to %llx: give another --data-dir, or "
-            "the peer URLs and token this directory was made with",
-            conf->dir->snap, (unsigned long long)r.head.cluster_id,
-            (unsigned long long)conf->cluster_id);
+        rv = err_set(err, ERR_FOREIGN,
+                     "the snapshots in %s belong to cluster %llx, not to %llx. " DISK_MIXED_ADVICE,
+                     conf->dir->snap, (unsigned long long)r.head.cluster_id,
+                     (unsigned long long)conf->cluster_id);
     } else {
         state_machine_restore(s->state, &r, &s->newest);
         s->bytes = bytes;

@@ -109,7 +109,7 @@ TEST(of_another_cluster)
     struct rig r;
     make_log(&r);
     r.conf.cluster_id++;
-    expect(&r, ERR_FOREIGN, "not to member 3e of cluster c2");
+    expect(&r, ERR_FOREIGN, "not to member 3e of cluster c2. The files of two clusters");
 }
 
 TEST(any_owner_when_not_asked)
