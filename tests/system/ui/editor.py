@@ -60,6 +60,10 @@ def test_a_short_value_is_edited_beside_the_tree():
             page.wait_text("Pulled by 1 machine")
             assert box_of(page, "button.main") == save
             look_at(page, "short-editor")
+            page.click("#tree")
+            for key in "n2/":
+                page.press(key)
+                assert page.run("[location.hash, document.activeElement.id]") == ["#/app/debug", "tree"], key
             page.click("[id='row/app/other']")
             page.wait_text("Unsaved text: /app/debug")
             page.click("button.edit")

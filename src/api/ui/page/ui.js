@@ -93,7 +93,7 @@ document.onkeydown = event => {
 	if (event.ctrlKey || event.metaKey || event.altKey || target.closest('input, textarea, dialog')) return;
 	if ((isEditing() && target.id !== 'tree') || document.querySelector('dialog[open]')) return;
 	const isTaken = target.closest(key === 'Enter' ? 'a, button' : 'pre');
-	const action = PAGE_KEYS[key] ?? (!byId('keys').hidden && !isTaken && TREE_KEYS[key]);
+	const action = (!isEditing() && PAGE_KEYS[key]) || (!byId('keys').hidden && !isTaken && TREE_KEYS[key]);
 	if (!action) return;
 	event.preventDefault();
 	action(chosenNode());
