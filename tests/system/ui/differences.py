@@ -111,6 +111,31 @@ def test_a_conflict_in_many_places_drops_its_context():
             look_at(page, "diff-many")
 
 
+def test_an_undo_in_many_places_drops_its_context():
+    text = "".join("line %d\n" % n for n in range(50))
+    with Member() as server:
+        put(server, "/app/k", text)
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        for after, has_context in (text.replace("line 5", "new"), True), (text.replace("5\n", "5 new\n"), False):
+            put(server, "/app/k", after)
+            with Tab(server, "#/app") as page:
+                page.click("button.undo")
+                page.wait_text("1 to write")
+                assert page.run("(box => box.scrollHeight - box.clientHeight)(document.querySelector('.plan'))") == 0
+                assert page.run("document.querySelector('.plan div.hint').checkVisibility()") == has_context
+                look_at(page, "diff-undo-" + ("one" if has_context else "many"))
+
+
+def test_lines_are_paired_by_their_names():
+    marks = "import('./differences.js').then(module => [...module.differences(...%s).querySelectorAll('ins mark')].map(e => e.textContent))"
+    with Member() as server, Tab(server) as page:
+        for form in "a = %s\nb = %s\n", "server web1 %s;\nserver web2 %s;\n", '{"ä":"%s","ö":"%s","z":0}':
+            assert page.run(marks % json.dumps([form % ("london", "paris"), form % ("paris", "london")])) == ["paris", "london"], form
+        for prefix in "# ", "db_":
+            moved = [prefix + "host = london\nport = 80\n", "host = london\n" + prefix + "port = 80\n"]
+            assert page.run(marks % json.dumps(moved)) == ["", prefix]
+
+
 def test_a_large_conflict_leaves_room_to_edit():
     with Member() as server:
         put(server, "/k", "old\n" * 50)

@@ -7,6 +7,7 @@ const CHANGED_LINES_MAX = 40;
 const CONTEXT_LINES = 2;
 const LINE_LENGTH = 500;
 const CONTEXT_LENGTH = 80; // around a change in a longer line
+const NAME_LENGTH = 120; // the start of a line that may name a setting
 const UNSEEN = /[\s\p{C}\p{DI}]/gu;
 const SYMBOLS = {' ': '·', '\t': '→', '\n': '↵', '\r': '<CR>'};
 
@@ -28,11 +29,18 @@ function compare(line, other) {
 	return {start, end, other};
 }
 
-/* Compares LINE with the most similar of OTHERS. */
+/* The number of words with which both lines begin. Indentation and punctuation, such as the sign of a comment, do not count. */
+function countSharedWords(line, other) {
+	const [words, otherWords] = [line, other].map(text => text.slice(0, NAME_LENGTH).match(/[\p{L}\p{N}_]+/gu) ?? []);
+	const first = words.findIndex((word, n) => word !== otherWords[n]);
+	return first < 0 ? words.length : first;
+}
+
+/* Compares LINE with the most similar of OTHERS. The first words count most, because they usually name a setting. */
 function compareWithClosest(line, others) {
 	const changedLength = ({start, end}) => end - start;
-	const comparisons = others.slice(0, CHANGED_LINES_MAX).map(other => compare(line, other));
-	return comparisons.reduce((best, next) => (changedLength(next) < changedLength(best) ? next : best));
+	const comparisons = others.slice(0, CHANGED_LINES_MAX).map(other => ({...compare(line, other), shared: countSharedWords(line, other)}));
+	return comparisons.sort((a, b) => b.shared - a.shared || changedLength(a) - changedLength(b))[0];
 }
 
 /* Splits LINE into its changed and unchanged parts. A changed part is empty where LINE only lacks something that `other` has. */
@@ -91,6 +99,12 @@ function drawLines(before, after) {
 	});
 	const isCut = room < 0;
 	return rows.length > 0 && el('div.diff', {places: places.length, isCut}, ...rows, isCut && el('span.hint', `and ${count(-room, 'more line')}`));
+}
+
+/* Hides the unchanged lines in BOX if it would scroll, so that they push no change out of sight. BOX must be on display. */
+export function fitContext(box) {
+	box.classList.remove('no-context');
+	if (box.scrollHeight > box.clientHeight) box.classList.add('no-context');
 }
 
 /* Returns false if the values are equal. JSON on one line is compared as the panel shows it, unless only its white space differs. */

@@ -1,7 +1,7 @@
 /* The editor of a value. Save never overwrites a change by somebody else. */
 import {VALUE_LENGTH, WAITING, address, count, el, json, markLineEnd, timeText} from './base.js';
 import {confirmed, writeIfUnchanged} from './consent.js';
-import {differences} from './differences.js';
+import {differences, fitContext} from './differences.js';
 import {isSaveKey} from './gestures.js';
 import {parsePath, parseTtl} from './input.js';
 import {formatJson, jsonWarning} from './json_text.js';
@@ -157,11 +157,10 @@ export function newEditor(key, seen, close) {
 		diff.replaceChildren(lines || 'The texts are equal.');
 	}
 
-	/* The height is set once for each conflict, so that typing moves nothing. Context must not push a change out of sight. */
+	/* The height is set once for each conflict, so that typing moves nothing. */
 	function fitDiff() {
 		diff.style.height = '';
-		diff.classList.remove('no-context');
-		if (diff.scrollHeight > diff.clientHeight) diff.classList.add('no-context');
+		fitContext(diff);
 		diff.style.height = `${diff.scrollHeight + 2}px`; // with its border
 	}
 

@@ -1,6 +1,6 @@
 /* The changes of a key or directory, and the way back. */
 import {actionButton, address, ask, count, duration, el, json, refreshedSection, size, withRetry} from './base.js';
-import {differences} from './differences.js';
+import {differences, fitContext} from './differences.js';
 import {parseTime} from './input.js';
 import {mayWriteInside, rights} from './rights.js';
 import {markPlace} from './running.js';
@@ -57,13 +57,16 @@ async function rollBack(key, query, question, verb) {
 		/* A directory has lost its ttl, and its keys follow. */
 		while (done.remaining > 0) done = await json(`${path}&keys`, {method: 'POST', body});
 	};
-	await ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
+	const effects = el('div.plan', ...shown.map(drawEffect));
+	const answer = ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
 		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
 		el('p.ttl', warning),
-		el('div.plan', ...shown.map(drawEffect)),
+		effects,
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', plan.skipped > 0 && `Left alone because of a TTL or a lease: ${plan.skipped}`),
 		el('p.ttl', plan.remaining > 0 && `This is too much for one transaction. Use copse rollback --in-steps --to ${plan.to ?? 'INDEX'}, which undoes all changes after that index.`), message);
+	fitContext(effects);
+	await answer;
 }
 
 function explain({message, conflicts}) {
