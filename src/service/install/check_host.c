@@ -81,6 +81,26 @@ static int check_replaceable(const struct member_files *f, struct host *h)
     return 0;
 }
 
+static int check_privacy(const struct member_files *f, struct host *h)
+{
+    struct buf exposed = {0};
+    int rv = member_files_list_exposed(f, &h->user, &exposed, &h->err);
+
+    if (rv == 0 && exposed.len > 0) {
+        HOST_REFUSE(h, SETTINGS_DIR " must be opened for the service, and every local user could "
+                                    "then read files that it protects now");
+        rv = host_advise(h,
+                         "To leave them to their owner and group, run on this host:\n"
+                         "  chmod o-r%s\n"
+                         "Or, if they hold no secret, open the directory yourself:\n"
+                         "  chmod 755 " SETTINGS_DIR "\n"
+                         "Then repeat this command.",
+                         buf_cstr(&exposed));
+    }
+    buf_fini(&exposed);
+    return rv;
+}
+
 int install_check_host(struct install *in)
 {
     struct host *h = in->host;
@@ -97,5 +117,7 @@ int install_check_host(struct install *in)
         in->is_this_member = true; /* the trial fails unless the certificate is for its key */
     else if ((rv = host_read_data(h)) == 0)
         rv = check_whose_host(in);
-    return rv == 0 ? check_replaceable(&in->files, h) : rv;
+    if (rv == 0)
+        rv = check_replaceable(&in->files, h);
+    return rv == 0 ? check_privacy(&in->files, h) : rv;
 }

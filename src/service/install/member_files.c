@@ -3,6 +3,7 @@
 #include "base/durable_file.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "base/shell_word.h"
 #include "service/install/archive.h"
 #include "service/tool.h"
 #include "storage/disk/diskio.h"
@@ -259,15 +260,59 @@ static int write_one(const struct member_file *file, const struct service_user *
     return rv;
 }
 
-/* Root may have made the directory for a client, with a strict umask. */
-static int let_service_enter(const char *directory, const struct service_user *user, bool report,
-                             struct err *e)
+/* Root may have made the directory for a client, with a strict umask. A host that is a member
+ * already may admit the service in its own way, as by an ACL. */
+static bool needs_opening(const struct member_files *f, const struct service_user *user,
+                          const struct stat *directory)
+{
+    const struct member_file *env = member_files_find(f, "service.env");
+
+    return env != NULL && !env->has_old && directory->st_uid == 0 &&
+           (directory->st_mode & (directory->st_gid == user->gid ? S_IXGRP : S_IXOTH)) == 0;
+}
+
+/* A file that is sent can hold a secret too, because the host's file keeps its mode, either in its
+ * place or as the old copy. */
+static bool old_may_be_public(const struct member_file *file, const struct service_user *user)
+{
+    return is_named(file, "ca.pem") ||
+           (member_file_is_installed(file) && (access_for(file, user).mode & S_IROTH) != 0);
+}
+
+int member_files_list_exposed(const struct member_files *f, const struct service_user *user,
+                              struct buf *words, struct err *e)
+{
+    const char *top = SETTINGS_DIR "/"; /* with the slash, it may be a link */
+    struct stat st;
+
+    if (stat(top, &st) != 0 || !needs_opening(f, user, &st))
+        return 0;
+
+    struct buf found = {0};
+    int rv = TOOL_RUN(&found, e, "find", top, "-mindepth", "1", "-type", "d", "!", "-perm", "-o=x",
+                      "-prune", "-o", "-type", "f", "-perm", "-o=r", "-print0");
+
+    for (struct span rest = buf_as_span(&found); rv == 0 && rest.len > 0;) {
+        struct span path = span_cut(&rest, '\0');
+        const struct member_file *sent = member_files_find(f, path.ptr + strlen(top));
+
+        if (sent != NULL && old_may_be_public(sent, user))
+            continue;
+        buf_char(words, ' ');
+        shell_word(words, path);
+    }
+    buf_fini(&found);
+    return rv;
+}
+
+static int let_service_enter(const struct member_files *f, const struct service_user *user,
+                             const char *directory, bool report, struct err *e)
 {
     struct stat st;
 
     if (stat(directory, &st) != 0)
         return err_sys(e, errno, "read %s", directory);
-    if (st.st_uid != 0 || (st.st_mode & (st.st_gid == user->gid ? S_IXGRP : S_IXOTH)) != 0)
+    if (!needs_opening(f, user, &st))
         return 0;
     if (chmod(directory, 0755) != 0)
         return err_sys(e, errno, "change the mode of %s", directory);
@@ -280,9 +325,7 @@ static int let_service_enter(const char *directory, const struct service_user *u
 static int write_all(const struct member_files *f, const struct service_user *user,
                      const char *directory, bool report, struct err *e)
 {
-    /* A host that is a member already may admit the service in its own way, as by an ACL. */
-    const struct member_file *env = member_files_find(f, "service.env");
-    int rv = env != NULL && !env->has_old ? let_service_enter(directory, user, report, e) : 0;
+    int rv = let_service_enter(f, user, directory, report, e);
 
     for (enum write_round round = 0; round < ROUNDS; round++)
         for (unsigned i = 0; rv == 0 && i < f->n; i++)

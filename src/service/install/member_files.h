@@ -34,6 +34,10 @@ int member_files_read_old(struct member_files *f, struct err *e) CP_MUST_CHECK;
 const struct member_file *member_files_find(const struct member_files *f, const char *name);
 /* Whether the host has that file already, with the same content. */
 bool member_file_is_installed(const struct member_file *file);
+/* If the installation would open /etc/copse, appends the host's own files that every user could
+ * then read, each as a space and a word for the shell. */
+int member_files_list_exposed(const struct member_files *f, const struct service_user *user,
+                              struct buf *words, struct err *e) CP_MUST_CHECK;
 /* Writes the files that differ into /etc/copse, and keeps the old ones. USER can read them. None of
  * them may be linked. */
 int member_files_install(const struct member_files *f, const struct service_user *user,
