@@ -1,31 +1,17 @@
 #!/usr/bin/env python3
 # suites: address
 """Gives each kind of host each kind of input for `copse service install`. A refusal changes no file and no process, and --overwrite
-does not override it."""
+does not override it. strangers.py has the hosts of other servers."""
 import shutil
 import ssl
 import sys
 
 from hosts import run_on_hosts
-from member_files import EXISTING, RENEWAL, Files, new_host, running_member
+from member_files import ELSEWHERE, EXISTING, NOT_IN_USE, RENEWAL, Files, new_host, refuses, running_member
 
-ELSEWHERE = "10.0.0.250"
-NOT_IN_USE = "do not use /etc/copse/cert.pem"
 OTHER_KEY = "the key in key.pem does not match the certificate"
 OTHER_ADDRESS = "lacks its address, " + ELSEWHERE
 NOT_FIRST = "--new-cluster is only for the first start"
-
-
-def refuses(host, files, **reasons):
-    """REASONS has a part of the message for each input that HOST must refuse. FILES have m1 at its address."""
-    files.init("--add m2=" + ELSEWHERE)
-    foreign = Files(host.lan, host.address)
-    inputs = {"all_files": (files.pipe(), ""), "new_cluster": (files.pipe(), "--new-cluster"), "renewal": (files.pipe(RENEWAL), ""),
-              "other_member": (files.pipe(member="m2"), ""), "other_members_renewal": (files.pipe(RENEWAL, "m2"), ""),
-              "other_cluster": (foreign.pipe(), ""), "other_clusters_renewal": (foreign.pipe(RENEWAL), "")}
-    for name, reason in reasons.items():
-        pipe, option = inputs[name]
-        host.refuses("install --overwrite " + option, reason, prefix=pipe)
 
 
 def is_enabled(host):
@@ -71,24 +57,6 @@ def test_a_used_host(site):
 
 def test_a_new_host(site):
     takes_any_first_member(lambda: new_host(site)[0])
-
-
-def stranger_refuses(host, reason):
-    """It even has the name and the address of the new member."""
-    refuses(host, Files(host.lan, host.address), all_files=reason, new_cluster=reason, renewal=NOT_IN_USE, other_member=reason,
-            other_cluster=reason)
-
-
-def test_a_running_stranger(site):
-    host = site.server()
-    stranger_refuses(host, "runs another server: m1 at http://%s:2379" % host.address)
-    assert host.until("get /k") == "first\n"
-
-
-def test_a_stopped_stranger(site):
-    host = site.server()
-    host.must("systemctl stop copse")
-    stranger_refuses(host, "has the data of another server")
 
 
 def test_this_member_runs(site):

@@ -6,6 +6,8 @@ from lib.harness import PATIENCE_S
 
 EXISTING = "COPSE_INITIAL_CLUSTER_STATE=existing\n"
 RENEWAL = "cert.pem ca.pem"
+ELSEWHERE = "10.0.0.250"
+NOT_IN_USE = "do not use /etc/copse/cert.pem"
 BY_HAND = '"Install a member\'s files by hand" in operate.md'
 
 
@@ -46,6 +48,18 @@ def running_member(site):
     host, files = new_host(site)
     files.install(host, "--new-cluster")
     return host, files
+
+
+def refuses(host, files, **reasons):
+    """REASONS has a part of the message for each input that HOST must refuse. FILES have m1 at its address."""
+    files.init("--add m2=" + ELSEWHERE)
+    foreign = Files(host.lan, host.address)
+    inputs = {"all_files": (files.pipe(), ""), "new_cluster": (files.pipe(), "--new-cluster"), "renewal": (files.pipe(RENEWAL), ""),
+              "other_member": (files.pipe(member="m2"), ""), "other_members_renewal": (files.pipe(RENEWAL, "m2"), ""),
+              "other_cluster": (foreign.pipe(), ""), "other_clusters_renewal": (foreign.pipe(RENEWAL), "")}
+    for name, reason in reasons.items():
+        pipe, option = inputs[name]
+        host.refuses("install --overwrite " + option, reason, prefix=pipe)
 
 
 def append(path, text):

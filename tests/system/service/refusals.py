@@ -413,4 +413,4 @@ def test_wrong_words(site):
 
 
 if __name__ == "__main__":
-    sys.exit(run_on_hosts())
+    sys.exit(run_on_hosts("1.8.0"))

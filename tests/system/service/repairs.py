@@ -385,4 +385,4 @@ def test_show_names_sources_and_hides_secrets(site):
 
 
 if __name__ == "__main__":
-    sys.exit(run_on_hosts())
+    sys.exit(run_on_hosts("1.8.0"))
