@@ -113,7 +113,9 @@ def test_slow_clients_are_cut(_):
                 deaf.append(c)
         half = stack.enter_context(Client(s))
         half.socket.sendall(half.records(get(b"/version"))[:-1])
-        wait_for(lambda: s.descriptors() <= before, "an end to the slow clients")
+        # `before` may include the connection of the health check, so it cannot tell whether the last client has been cut.
+        wait_for(lambda: s.connections() == 1, "an end to the slow clients")
+        wait_for(lambda: s.descriptors() <= before, "an end to their sockets")
         for c in deaf:
             c.failure()
         assert value_of(s, "half") is None
