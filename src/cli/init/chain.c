@@ -94,11 +94,11 @@ void chain_flush(struct chain *c, struct buf *out)
     if (c->lines.len == 0)
         return;
     if (c->has_manual_step)
-        buf_lit(out, "Follow these lines one at a time and in one shell, and stop if a command "
-                     "fails:\n\n");
+        buf_lit(out, "Follow these lines one at a time and in one shell, bash or sh, and stop if a "
+                     "command fails:\n\n");
     else
-        buf_lit(out, "Paste these commands together. If one fails, correct the cause, and go on "
-                     "from that command in the same shell:\n\n");
+        buf_lit(out, "Paste these commands together into bash, zsh or sh. If one fails, correct "
+                     "the cause, and go on from that command in the same shell:\n\n");
     for (struct span rest = span_from(buf_as_span(&c->lines), 1); rest.len > 0;) {
         struct span line = span_cut(&rest, '\0');
 

@@ -40,6 +40,8 @@ int change_read(struct planned_change *c, const char *const *words, size_t n,
 void change_write_record(struct buf *out, const struct planned_change *c);
 /* Returns that line of admin/members without its end, or nothing. */
 struct span change_find_record(struct span members);
+/* Adds the members of a record to `before`. Returns false if the record is missing or invalid. */
+bool change_read_record(struct member_list *before, struct span record);
 /* If `words` and the kind of `c` repeat the recorded change, which has led to `c->before`, returns
  * that change, for mem_free. Otherwise returns NULL. */
 struct planned_change *change_recall(const struct planned_change *c, struct span record,

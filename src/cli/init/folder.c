@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <gnutls/crypto.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -94,21 +95,43 @@ bool folder_has(const struct folder *f, const char *subfolder, const char *name)
     return !is_missing;
 }
 
+static int read_bytes(const struct folder *f, const char *name, struct buf *out)
+{
+    int fd = openat(f->fd, name, O_RDONLY | O_CLOEXEC);
+    int rc = fd < 0 ? -errno : file_read_fd(fd, LIMIT_CONFIG_BYTES, out);
+
+    if (fd >= 0)
+        close(fd);
+    return rc;
+}
+
 int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
                 struct err *e)
 {
     char *whole = name_of(subfolder, name);
-    int fd = openat(f->fd, whole, O_RDONLY | O_CLOEXEC);
-    int rc = fd < 0 ? -errno : file_read_fd(fd, LIMIT_CONFIG_BYTES, out);
+    int rc = read_bytes(f, whole, out);
 
     if (rc == 0 && !saved_text_clean(out))
         rc = -EILSEQ;
     if (rc != 0)
         err_sys(e, -rc, "read %s/%s", f->path, whole);
-    if (fd >= 0)
-        close(fd);
     mem_free(whole);
     return rc;
+}
+
+void folder_checksum(const struct folder *f, const char *subfolder, const char *name,
+                     struct buf *out)
+{
+    char *whole = name_of(subfolder, name);
+    struct buf bytes = {0};
+    unsigned char digest[32];
+
+    if (read_bytes(f, whole, &bytes) == 0 &&
+        gnutls_hash_fast(GNUTLS_DIG_SHA256, bytes.ptr, bytes.len, digest) == 0)
+        for (size_t i = 0; i < sizeof(digest); i++)
+            buf_printf(out, "%02x", digest[i]);
+    buf_fini(&bytes);
+    mem_free(whole);
 }
 
 struct buf *folder_plan(struct folder *f, const char *subfolder, const char *name,

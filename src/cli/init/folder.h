@@ -33,6 +33,9 @@ bool folder_has(const struct folder *f, const char *subfolder, const char *name)
 /* Reads the text of SUBFOLDER/NAME. `subfolder` may be ".". */
 int folder_read(const struct folder *f, const char *subfolder, const char *name, struct buf *out,
                 struct err *e) CP_MUST_CHECK;
+/* Appends the SHA-256 of the file's exact bytes in hexadecimal, or nothing if it cannot be read. */
+void folder_checksum(const struct folder *f, const char *subfolder, const char *name,
+                     struct buf *out);
 /* Plans a file, or with the name "" the subfolder itself. Returns the buffer for its content,
  * which is valid until the next call. */
 struct buf *folder_plan(struct folder *f, const char *subfolder, const char *name,
