@@ -9,7 +9,8 @@
 
 The last bold phrase before a block of `sh` names its hosts, and after commas its conditions. If the text before the block says
 "wait until", the block is repeated until it succeeds. After "this says", "this succeeds and says" or "this prints" comes a part of its
-output. Every step has a block, so that no step is only a link. The procedure ends at the first line that is neither indented nor a step."""
+output. Every step has a block, so that no step is only a link, unless it says to "paste the printed commands" of the step before.
+It may show those in a block of `text`. The procedure ends at the first line that is neither indented nor a step."""
 import copy
 import dataclasses
 import os
@@ -19,6 +20,7 @@ import textwrap
 
 PROCEDURE = re.compile(r"^<!-- procedure (\S+) -->\n((?:(?:\d+\. .*| .*|)\n)+)", re.M)
 FENCE = re.compile(r"^ +```(\w*)\n(.*?)^ +```\n", re.M | re.S)
+PASTE = "paste the printed commands"
 # A procedure passes through even numbers of members, and a busy machine has slow syncs.
 EXPECTED_PROBLEM = re.compile(r"\d members survive no more failures|has a slow disk")
 
@@ -37,6 +39,7 @@ class Step:
     number: int
     blocks: list
     text: str  # on one line
+    shown: str = ""  # its block of `text`
 
     def links_to(self, anchor):
         return anchor + ")" in self.text
@@ -74,7 +77,7 @@ def place_of(prose):
 
 def step_of(number, text):
     parts = FENCE.split(text)
-    blocks, place, prose = [], None, ""
+    blocks, place, prose, shown = [], None, "", ""
     for before, language, content in zip(parts[::3], parts[1::3], parts[2::3]):
         prose += " ".join(before.split()) + " "
         if language == "sh":
@@ -83,8 +86,10 @@ def step_of(number, text):
             says = re.search(r"[Tt]his (?:says|prints|succeeds and says) `([^`]+)`", prose)
             blocks.append(Block(place[0], place[1:], "wait until" in prose.lower(), textwrap.dedent(content), says[1] if says else ""))
             prose = ""
-    assert blocks, "step %d has no command: %s" % (number, text)
-    return Step(number, blocks, " ".join(text.split()))
+        elif language == "text":
+            shown = textwrap.dedent(content)
+    assert blocks or PASTE in text, "step %d has no command: %s" % (number, text)
+    return Step(number, blocks, " ".join(text.split()), shown)
 
 
 def procedures_of(text):

@@ -1,4 +1,5 @@
-"""The procedures of doc/operate.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
+"""The procedures of doc/operate*.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
+import copy
 import re
 
 from system.procedures.site import ADMIN, MACHINE, SUDO_USER, Member
@@ -146,8 +147,26 @@ def prepare_new_member(site):
         reuse(site, new.host)
     site.members.append(new)
     if site.kind != "init":
-        give_settings(site, new)
+        for equip in site.equip:
+            equip(new)
     return new
+
+
+@procedure("change-setting")
+def change_setting(site, steps):
+    """Takes the setting back afterwards, so that the files of former members do not differ by it."""
+    steps.type(1)
+    for member in site.members:
+        steps.cast(m1=member)
+        steps.type(*steps.repeated())
+    eventually("test $(copse status | grep -c ' of 2[.0]* GiB') = %d" % len(site.members))
+    for member in site.members:
+        if site.kind == "init":
+            sh("sed -i /^max-memory:/d prod/%s/copse.yaml" % member.name)
+            steps.cast(m1=member, texts={"service install": "service install --overwrite"})
+            steps.type(steps.number_of("service install"))
+        else:
+            on(member.host, "sed -i /^COPSE_MAX_MEMORY=/d /etc/default/copse")
 
 
 @procedure("own-wal-disk", when=lambda site: not all(site.has_wal_dir(m.host) for m in site.members))
@@ -255,13 +274,17 @@ def remove(site, steps, member, member_id=None):
         printed.replace("member remove " + member.name, command)
         printed.type()
     else:
-        steps.cast(m3=member, conditions={"if the host still exists": True}, texts={"member remove m3": command})
-        steps.type()
+        steps.cast(m3=member, conditions={"if the host still exists": True},
+                   texts={"member remove m3": command, "--without m3": "--without " + (member_id or member.name)})
+        steps.type_rest()
 
 
 @procedure("remove-member", when=lambda site: len(site.members) > 1)
 def remove_member(site, steps):
     member = site.random.choice(site.members)
+    if site.kind != "init":
+        steps.cast(m3=member)
+        steps.type(1)  # while it is among the endpoints
     site.members.remove(member)
     remove(site, steps, member)
     update_endpoints(site)
@@ -269,12 +292,19 @@ def remove_member(site, steps):
 
 def add(site, steps, count=1):
     """Returns the new members."""
+    present = copy.copy(site)
+    present.members = list(site.members)
     new = [prepare_new_member(site) for _ in range(count)]
     if site.kind == "init":
         steps.printed_instead("prod --add " + addresses(new)).type()
-    else:
-        steps.cast(m1=site.members[0])
-        join_in_turn(steps, new, example="m4")
+        return new
+    if len(present.members) == 1:
+        with Steps(site, "grow-single") as growth:
+            growth.cast(m1=site.members[0])
+            growth.type()
+    Steps(present, "add-member").type(1)  # its endpoints lack the new members
+    steps.skip(1)
+    join_in_turn(steps, new, example="m4")
     return new
 
 

@@ -26,7 +26,8 @@ LISTS = [(r"m\d=https?://%s:2380" % ADDRESS, ",", lambda m: m.name + "=" + m.pee
 VARIABLES = "/run/typed-variables"
 WITH_SUDO = 'ssh() { command ssh -l ' + SUDO_USER + ' "$@"; }; SUDO=sudo\n%s || exit\nunset SUDO'
 # These jobs have a procedure of their own for a cluster with plain settings.
-PLAIN = {"give-settings": "give-settings-plain", "old-majority-lost": "old-majority-lost-plain", "old-restore": "old-restore-plain"}
+PLAIN = {"give-settings": "give-settings-plain", "change-setting": "change-setting-plain",
+         "old-majority-lost": "old-majority-lost-plain", "old-restore": "old-restore-plain"}
 
 
 @dataclasses.dataclass

@@ -1,0 +1,51 @@
+#!/usr/bin/env python3
+# suites: quick
+"""Whoever looks for a section of the manual that a message or a manual page names finds it. monitor_page.py checks the alerts."""
+import os
+import pathlib
+import re
+import sys
+
+from lib.harness import run
+from lib.procedure import Manual
+
+TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
+PAGES = Manual().pages
+# Released programs send their users to operate.md for these.
+RELEASED = ("A new member does not come up", "Begin again", "Copy a member's files", "Install a member's files by hand",
+            "Set a member's data aside", "Without a root login")
+
+
+def has_section(page, title):
+    return "# %s\n" % title in PAGES.get(page, "")
+
+
+def named_in_c(source):
+    """Returns the title and the page of each. Where %s stands for the title, the strings among the arguments are taken."""
+    joined = re.sub(r'(?<!\\)"[\s\\]*\n\s*"', "", source).replace("\\n", " ")
+    named = re.findall(r"""(?:\\"| '|[Ss]ee )([A-Z][\w ',?-]+?)(?:\\"|')? in (?:doc/)?([\w-]+\.md)""", joined)
+    for page, arguments in re.findall(r'\\"%s\\" in ([\w-]+\.md)[^"]*"([^;]*);', joined):
+        named += [(title, page) for title in re.findall(r'"([A-Z][^"]+)"', arguments)]
+    return named
+
+
+def test_the_sections_that_messages_name_exist():
+    named = {pair for path in TOP.glob("src/**/*.[ch]") for pair in named_in_c(path.read_text(encoding="utf-8"))}
+    assert {*RELEASED, "All addresses have changed", "Restore a backup"} <= dict(named).keys()
+    assert [(title, page) for title, page in named if not has_section(page, title)] == []
+
+
+def test_the_sections_that_manual_pages_name_exist():
+    text = "".join(path.read_text(encoding="utf-8") for path in TOP.glob("man/*.[1-8]"))
+    named = re.findall(r"^\.Dq (.+)\nin\n\.Pa (?:doc/)?(\S+\.md)", text, re.M)
+    assert named and [(title, page) for title, page in named if not has_section(page, title)] == []
+
+
+def test_the_titles_that_released_programs_name_lead_on():
+    for title in RELEASED:
+        link = re.search(r"\[%s\]\(([\w-]+\.md)#" % title, PAGES["operate.md"])
+        assert has_section(link[1] if link else "operate.md", title), title
+
+
+if __name__ == "__main__":
+    sys.exit(run())
