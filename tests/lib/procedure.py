@@ -107,11 +107,8 @@ def procedures_of(text):
 def timer_of_a_cluster(steps):
     """Returns the steps of the backup timer with the changes that their text asks for after `copse init`."""
     account, settings, _start = steps = copy.deepcopy(steps)
-    new, old = re.search(r"type this there, with `(.+?)` in place of `(.+?)`", account.text).groups()
-    account.blocks[0].hosts = "your computer"
-    account.blocks[0].command = account.blocks[0].command.replace(old, new)
-    lines = re.search(r"```text (.+?) ```", settings.text)[1].split()
-    settings.blocks[0].command = re.sub("COPSE_ENDPOINTS=.*", "\n".join(lines), settings.blocks[0].command)
+    del account.blocks[0]
+    settings.blocks[0].command = re.sub("COPSE_ENDPOINTS=.*", settings.shown.strip(), settings.blocks[0].command)
     return steps
 
 
@@ -125,6 +122,7 @@ class Manual:
         self.procedures = {name: (page, steps) for page, text in self.pages.items() for name, steps in procedures_of(text).items()}
         if top is None:
             self.procedures["backup-timer-cluster"] = "backup.md", timer_of_a_cluster(self.steps("backup-timer"))
+            del self.steps("backup-timer")[0].blocks[1]  # a reader types only one of the two
 
     def steps(self, name):
         return self.procedures[name][1]

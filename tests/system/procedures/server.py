@@ -2,9 +2,9 @@
 import os
 import unittest.mock
 
-from system.procedures.operate import reinstall
+from system.procedures.operate import as_member, install, reinstall, run_another_server
 from system.procedures.repair import back_up
-from system.procedures.site import Member
+from system.procedures.site import SUDO_USER, Member
 from system.procedures.steps import VARIABLES, Steps, procedure, type_on
 from system.week.systemd_machines import attempt, eventually, on, reboot, sh, ssh
 
@@ -114,6 +114,18 @@ def life_of_a_server(site, steps):
     lose_host(site, server)
 
 
+@procedure("uninstall", when=lambda site: site.kind == "plain" and len(site.members) == 1)
+def uninstall(site, steps):
+    server = as_member(site.spare_hosts()[0])
+    reinstall(site, server)
+    run_another_server(server.host)
+    steps.cast(m1=server)
+    steps.type()
+    on(server.host, "test ! -e /usr/local/bin/copse && ! systemctl cat copse && test -d /var/lib/copse/member")
+    install(site, server.host)
+    reinstall(site, server)
+
+
 def remove_timer(member):
     on(member.host, "systemctl disable --now copse-backup.timer && rm -r %s /etc/copse/backup.*" % BACKUPS)
 
@@ -136,7 +148,7 @@ def restore_with_a_timer(site, steps):
 def backup_timer_of_a_cluster(site, steps):
     """The second time, the host of the timer has been lost, and its account still exists."""
     for member in site.random.choices(site.members, k=2):
-        steps.cast(m1=member)
+        steps.cast(m1=member, texts={"${SUDO-}": "-l %s sudo" % SUDO_USER} if site.uses_sudo else None)
         assert len(steps.type()[member.host].split()) >= 2
         on(member.host, "copse verify $(ls %s/*.jsonl | head -n 1)" % BACKUPS)
         remove_timer(member)
