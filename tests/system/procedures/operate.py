@@ -159,7 +159,7 @@ def change_setting(site, steps):
     for member in site.members:
         steps.cast(m1=member)
         steps.type(*steps.repeated())
-    eventually("test $(copse status | grep -c ' of 2[.0]* GiB') = %d" % len(site.members))
+    eventually("test $(copse status | grep -c ' of 2 GiB') = %d" % len(site.members))
     for member in site.members:
         if site.kind == "init":
             sh("sed -i /^max-memory:/d prod/%s/copse.yaml" % member.name)

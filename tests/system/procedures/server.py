@@ -122,8 +122,8 @@ def uninstall(site, steps):
     steps.cast(m1=server)
     steps.type()
     on(server.host, "test ! -e /usr/local/bin/copse && ! systemctl cat copse && test -d /var/lib/copse/member")
+    on(server.host, "rm -r /var/lib/copse /etc/default/copse")
     install(site, server.host)
-    reinstall(site, server)
 
 
 def remove_timer(member):

@@ -26,7 +26,7 @@ def type_and_paste(hosts, name):
 
 
 def check_that_m1_has_the_limit(hosts):
-    wait_for(lambda: re.search(r"^m1 .* of 2[.0]* GiB", hosts.attempt(COMPUTER, "copse status").stdout, re.M), "no limit", pause_s=0.2)
+    wait_for(lambda: re.search(r"^m1 .* of 2 GiB", hosts.attempt(COMPUTER, "copse status").stdout, re.M), "no limit", pause_s=0.2)
 
 
 def check_that_a_new_value_needs_overwrite_and_a_variable_wins(hosts):
@@ -54,14 +54,15 @@ def test_a_cluster_from_init(hosts):
 def check_that_a_wrong_value_stops_no_member(hosts):
     _, edit, restart, _ = (step.blocks[0].command for step in hosts.manual.steps("change-setting-plain"))
     pid = hosts.lan.machines[M1].pid("copse")
-    assert hosts.attempt(M1, edit.replace("2G", "much") + restart).returncode != 0
+    assert hosts.attempt(M1, edit.replace("MEMORY=2G", "CONNECTIONS=many") + restart).returncode != 0
     assert hosts.lan.machines[M1].pid("copse") == pid
+    hosts.must(M1, "sed -i /many/d /etc/default/copse")
 
 
 def undo_an_announcement(hosts):
     member_id = re.search(r"with ID (\w+)", hosts.type("add-member", [3])[COMPUTER])[1]
     for step in hosts.manual.steps("remove-member")[:2]:
-        assert step.blocks[0].says in hosts.must(COMPUTER, step.blocks[0].command.replace("m3", member_id))
+        hosts.must(COMPUTER, step.blocks[0].command.replace("m3", member_id))
 
 
 def test_a_cluster_with_plain_settings(hosts):

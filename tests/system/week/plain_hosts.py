@@ -73,7 +73,8 @@ class PlainHosts:
                     if block.waits:
                         wait_for(lambda h=host, c=command: has_worked(self.attempt(h, c)), command, pause_s=0.2)
                     else:
-                        printed[host] = self.must(host, command)
+                        done = self.attempt(host, command)
+                        printed[host] = done.stdout
                         says = recast(block.says, M2, m2).replace("2 of 2", "{0} of {0}".format(HOSTS.index(m2) + 1))
-                        assert says in printed[host], (block, printed[host])
+                        assert has_worked(done) and says in done.stdout + done.stderr, (block, done)
         return printed
