@@ -83,6 +83,8 @@ static void keys_handle(const struct api_call *call, struct api_result *out)
         keys_write(call, &k, out);
     else if (k.kind == KEYS_WATCH)
         watch(call, &k, out);
+    else if (k.has_invalid_timeout && call->api->quorum_reads)
+        api_error(&out->reply, V2_TIMEOUT_NAN, SPAN("invalid value for \"timeout\""), 0);
     else if (!waits(call, &k, out) && !api_refuse_loading(call, out))
         keys_read(call, &k, out);
     keys_request_fini(&k);

@@ -191,6 +191,7 @@ static bool read_timeout(struct keys_draft *d)
     if (!form_has(&d->form, FORM_TIMEOUT))
         return true;
     k->has_timeout = parse_timeout(d->form.value[FORM_TIMEOUT], &k->timeout_s);
+    k->has_invalid_timeout = !k->has_timeout;
     return k->has_timeout || !may_wait || refuse_value(k, V2_TIMEOUT_NAN, FORM_TIMEOUT);
 }
 

@@ -17,6 +17,7 @@ struct keys_request {
     uint64_t wait_index;
     bool outlasts_outage; /* KEYS_WATCH: see watch_spec */
     bool has_at, has_min_index, has_timeout;
+    bool has_invalid_timeout; /* the caller refuses it if the server's settings make a read wait */
     struct past_when at; /* KEYS_READ: which earlier state is read */
     uint64_t min_index;  /* KEYS_READ: how new the state must be */
     uint64_t timeout_s;  /* KEYS_READ: how long that may take; KEYS_WATCH: how long it waits */
