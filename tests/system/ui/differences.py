@@ -134,6 +134,8 @@ def test_lines_are_paired_by_their_names():
         for prefix in "# ", "db_":
             moved = [prefix + "host = london\nport = 80\n", "host = london\n" + prefix + "port = 80\n"]
             assert page.run(marks % json.dumps(moved)) == ["", prefix]
+        hosts = "10.0.%d.5 alpha.example.com\n10.0.%d.6 database.internal\n"
+        assert page.run(marks % json.dumps([hosts % (1, 2), hosts % (2, 3)])) == ["2", "3"]
 
 
 def test_a_large_conflict_leaves_room_to_edit():

@@ -29,9 +29,9 @@ function compare(line, other) {
 	return {start, end, other};
 }
 
-/* The number of words with which both lines begin. Indentation and punctuation, such as the sign of a comment, do not count. */
+/* The number of words with which both lines begin. Numbers, indentation and punctuation, such as the sign of a comment, do not count. */
 function countSharedWords(line, other) {
-	const [words, otherWords] = [line, other].map(text => text.slice(0, NAME_LENGTH).match(/[\p{L}\p{N}_]+/gu) ?? []);
+	const [words, otherWords] = [line, other].map(text => text.slice(0, NAME_LENGTH).match(/[\p{L}_][\p{L}\p{N}_]*/gu) ?? []);
 	const first = words.findIndex((word, n) => word !== otherWords[n]);
 	return first < 0 ? words.length : first;
 }
