@@ -92,6 +92,7 @@ static int check_privacy(const struct member_files *f, struct host *h)
         rv = host_advise(h,
                          "To leave them to their owner and group, run on this host:\n"
                          "  chmod o-r%s\n"
+                         "If the service reads one of them, also give it the service's group.\n"
                          "Or, if they hold no secret, open the directory yourself:\n"
                          "  chmod 755 " SETTINGS_DIR "\n"
                          "Then repeat this command.",
