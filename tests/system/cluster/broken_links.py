@@ -25,9 +25,10 @@ def three_members():
 
 
 def check_unsafe_stop(c, stopped, writer):
+    """A member that nobody reaches counts as up only for a while after each of its calls, so wait for such a moment."""
     def refusal():
         code, text = status(c, "--without", stopped.name)
-        return code == 5 and "unknown\n" not in text.splitlines(True)[0] and text
+        return code == 5 and "3 of 3 members up" in text and text
 
     text = wait_for(refusal, "the stop is approved", pause_s=0.2)
     assert "no majority" in text and "can fail" not in text
