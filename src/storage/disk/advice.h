@@ -30,4 +30,5 @@ int disk_full_or_die(const char *path, const char *what, int rv) CP_MUST_CHECK;
 
 /* For files of one data directory that name different owners. No option can mend that. */
 #define DISK_MIXED_ADVICE                                                                          \
-    "The files of two clusters or members may be mixed here. A backup needs an empty directory"
+    "The files of two clusters or members may be mixed here. A backup needs an empty directory, "  \
+    "so restore it into one"

@@ -243,8 +243,8 @@ def files_of_snapshots(base):
 
 
 def others(base, foreign):
-    yield "foreign: another member's log", from_other(foreign.top, WAL), "refused", ["belong", "give another --data-dir"]
-    yield "foreign: another cluster's snapshots", from_other(foreign.top, SNAP), "refused", ["belong to cluster", "--data-dir"]
+    yield "foreign: another member's log", from_other(foreign.top, WAL), "refused", ["belong", "may be mixed", "empty directory"]
+    yield "foreign: another cluster's snapshots", from_other(foreign.top, SNAP), "refused", ["belong to cluster", "may be mixed", "empty directory"]
     for folder, names in ((WAL, ("readme.txt", "0.wal", "0000000000000001-0000000000000001.wal.orig", "lost+found")),
                           (SNAP, ("readme.txt", "0000000000000001-0000000000000001.bad", "x.jsonl", ".hidden.jsonl"))):
         for name in names:
