@@ -2,7 +2,6 @@
 # suites: address
 """Each figure of `copse service` by which a user decides agrees with another source, and a restore does what doc/backup.md promises."""
 import re
-import shutil
 import sys
 import time
 
@@ -31,7 +30,7 @@ def test_a_second_founding_has_another_id(site):
     m1, m2, m3 = hosts = site.cluster()
     first, = set(map(founding_id, hosts))
     for host in m2, m3:
-        shutil.rmtree(host.data / "member")
+        host.lose()
         assert "founding" not in host.disable()
         host.set("COPSE_INITIAL_CLUSTER_STATE=new")
         host.start()

@@ -212,7 +212,7 @@ def test_a_running_server_whose_files_are_gone(site):
     """Its memory has the only copy of the keys."""
     host = site.server()
     backup = host.back_up()
-    shutil.rmtree(host.data / "member")
+    host.lose()
     for words in changing(backup):
         host.refuses(words, "the member m1 runs on this host", "copse backup")
 
@@ -222,7 +222,7 @@ def test_disable_keeps_the_only_copy(site):
 
     def delete_and_rescue(files):
         host.until("set /k '%s'" % files)
-        host.must("rm -r /var/lib/copse/" + files)
+        host.lose(files)
         said = host.refuses("disable", "has the only copy")
         bystander.paste(said)
         host.must(re.search(r"^  (systemctl .*)", said, re.M)[1])
@@ -245,7 +245,7 @@ def test_the_only_copy_is_saved_with_tls_and_a_password(site):
     host.must("copse init secure m1=%s && cp secure/m1/* /etc/copse/" % host.address)
     host.start()
     wait_for(lambda: site.lan.sh(login + "copse set /k precious").returncode == 0, "no write", pause_s=0.2)
-    shutil.rmtree(host.data / "member")
+    host.lose()
     line = re.search(r"on your computer:\n(.*)", host.refuses("disable"))[1]
     wait_for(lambda: site.lan.sh(login + "cd secure;" + line).returncode == 0, line, pause_s=0.2)
     assert "precious" in (site.lan.top / "secure/rescue.jsonl").read_text()
@@ -257,13 +257,13 @@ def test_the_only_copy_is_not_saved_from_another_computer_by_a_local_url(site):
         host.set("COPSE_ADVERTISE_CLIENT_URLS=" + urls)
         host.start()
         host.until("--no-sync set /k precious")
-        shutil.rmtree(host.data / "member")
+        host.lose()
         host.refuses("disable", "copse backup, on this host:")
 
 
 def test_disable_refuses_nothing_else(site):
     _, m2 = site.cluster(2)
-    shutil.rmtree(m2.data / "member")
+    m2.lose()
     assert m2.disable().endswith("m2 has no data\n")
     host = site.host()
     for change in ("rm /run/access.log", "echo COPSE_DATA_DIR=/var/lib/next >>/etc/default/copse",

@@ -105,7 +105,7 @@ def joins_and_restores_follow_each_other():
     sh(login + "copse backup three.jsonl")
 
     # At its old address, and on a slow link, m3 first learns of the removed member.
-    on("m3", "rm -r /var/lib/copse/member && copse service disable")
+    on("m3", "cd /var/lib/copse && mv member lost && rm -r lost && copse service disable")
     eventually(login + "copse set /k first")
     write_megabytes("m1", 8)
     sh(login + "copse set /k second")
