@@ -1,5 +1,6 @@
 /* Checks a tar archive before root lets tar unpack it. tar would create links and devices, and it
- * accepts an archive that is cut between two files. */
+ * accepts an archive that is cut between two files. A forged size can hide an entry from this
+ * check, so unpack into a private directory, and look at the type of each file again. */
 #pragma once
 
 #include "base/err.h"
