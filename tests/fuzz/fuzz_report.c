@@ -20,13 +20,6 @@ static void check_fields(const struct report *r)
     buf_fini(&line);
 }
 
-/* A negative number reads as one that is too large for JSON. pull rewrites only its own reports,
- * which have none. */
-static bool had_negative_number(const struct report *r)
-{
-    return (r->read | r->refused | r->fails_since | r->unhealthy.since_s | r->trial.id) > INT64_MAX;
-}
-
 static void check_round_trip(const struct report *r)
 {
     struct buf written = {0}, rewritten = {0};
@@ -55,8 +48,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     if (!report_parse(span_make(bytes, n), &r))
         return 0;
     check_fields(&r);
-    if (!had_negative_number(&r))
-        check_round_trip(&r);
+    check_round_trip(&r);
     report_fini(&r);
     return 0;
 }

@@ -126,6 +126,14 @@ static const char *text_of(const json_t *object, const char *name)
     return json_text(json_object_get(object, name));
 }
 
+/* No field can be negative, so such a number counts as absent, like a value of another type. */
+static uint64_t number_of(const json_t *object, const char *name)
+{
+    json_int_t number = json_integer_value(json_object_get(object, name));
+
+    return number > 0 ? (uint64_t)number : 0;
+}
+
 static size_t find_name(const char *const *names, size_t count, const char *name, size_t fallback)
 {
     for (size_t i = 0; i < count; i++) {
@@ -147,7 +155,7 @@ static enum report_state parse_state(const json_t *root)
 static struct report_trial parse_trial(const json_t *trial)
 {
     return (struct report_trial){
-        .id = node_number(trial, "id"),
+        .id = number_of(trial, "id"),
         .step = (enum report_step)find_name(step_names, CP_COUNT(step_names),
                                             text_of(trial, "step"), REPORT_STEP_FAILED),
         .error = text_of(trial, "error"),
@@ -178,7 +186,7 @@ static bool parse_inputs(const json_t *list, struct report *out)
         const json_t *item = json_array_get(list, i);
 
         inputs[i] = (struct report_input){.key = text_of(item, "key"),
-                                          .stamp = (uint32_t)node_number(item, "stamp"),
+                                          .stamp = (uint32_t)number_of(item, "stamp"),
                                           .is_live = json_is_true(json_object_get(item, "live"))};
         if (inputs[i].key[0] != '/')
             return false;
@@ -197,16 +205,16 @@ bool report_parse(struct span text, struct report *out)
         .state = parse_state(root),
         .cluster = text_of(root, "cluster"),
         .has_health = json_is_true(json_object_get(root, "health")),
-        .read = node_number(root, "read"),
-        .refused = node_number(root, "refused"),
-        .fails_since = node_number(root, "fails_since"),
+        .read = number_of(root, "read"),
+        .refused = number_of(root, "refused"),
+        .fails_since = number_of(root, "fails_since"),
         .tries_again = json_is_true(json_object_get(root, "tries_again")),
         .blames_change = !json_is_false(json_object_get(root, "blames_change")),
         .has_two_writers = json_is_true(json_object_get(root, "two_writers")),
         .writer = strtoull(text_of(root, "writer"), NULL, 16),
         .template = text_of(root, "template"),
         .lock = parse_lock(json_object_get(root, "lock")),
-        .unhealthy = {text_of(unhealthy, "reason"), node_number(unhealthy, "since")},
+        .unhealthy = {text_of(unhealthy, "reason"), number_of(unhealthy, "since")},
         .trial = parse_trial(json_object_get(root, "trial")),
         .parsed = root,
     };
