@@ -120,10 +120,15 @@ void status_correct_verdict(struct status_result *r)
         has_broken_link |= remains(m, NULL) && count_votes(r, m, NULL) < all.others_up;
         needs_one |= !status_without(r, json_string_value(json_object_get(m, "id"))).is_majority;
     }
-    if (has_broken_link)
-        CP_ASSERT(json_object_set_new(
-                      r->status, "verdict",
-                      json_sprintf("%" PRIu64 " of %zu members up; not all reach each other%s",
-                                   node_number(r->status, "up"), json_array_size(members),
-                                   needs_one ? ", so one failure can stop writes" : "")) == 0);
+    if (!has_broken_link)
+        return;
+
+    /* A script that tests how the verdict begins must not take this cluster for a healthy one. */
+    bool is_disputed = span_starts(node_text(r->status, "verdict"), SPAN(STATUS_DISAGREEMENT));
+    json_t *verdict =
+        json_sprintf("%s%" PRIu64 " of %zu members up; not all reach each other%s",
+                     is_disputed ? STATUS_DISAGREEMENT : "", node_number(r->status, "up"),
+                     json_array_size(members), needs_one ? ", so one failure can stop writes" : "");
+
+    CP_ASSERT(json_object_set_new(r->status, "verdict", verdict) == 0);
 }

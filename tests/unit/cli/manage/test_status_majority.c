@@ -116,6 +116,20 @@ TEST(the_verdict_promises_no_spare_member_while_a_link_is_broken)
             "3 of 3 members up; not all reach each other, so one failure can stop writes");
 }
 
+TEST(a_corrected_verdict_still_begins_with_the_disagreement)
+{
+    const struct network n = network_of(5, 1, CALLER_REPORTS_ADDRESS);
+    struct status_result r = ask(&n, n.size);
+    json_t *joined = json_string("the endpoints disagree; one says: 5 of 5 members up; 2 can fail");
+
+    ck_assert_int_eq(json_object_set_new(r.status, "verdict", joined), 0);
+    status_correct_verdict(&r);
+    ck_assert_str_eq(
+        json_string_value(json_object_get(r.status, "verdict")),
+        "the endpoints disagree; one says: 5 of 5 members up; not all reach each other");
+    status_result_fini(&r);
+}
+
 TEST(remaining_members_that_have_not_responded_are_unchecked)
 {
     static const struct {
