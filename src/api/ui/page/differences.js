@@ -29,18 +29,24 @@ function compare(line, other) {
 	return {start, end, other};
 }
 
-/* The number of words with which both lines begin. Numbers, indentation and punctuation, such as the sign of a comment, do not count. */
-function countSharedWords(line, other) {
-	const [words, otherWords] = [line, other].map(text => text.slice(0, NAME_LENGTH).match(/[\p{L}_][\p{L}\p{N}_]*/gu) ?? []);
+/* Numbers, indentation and punctuation, such as the sign of a comment, do not count. */
+const firstWordsOf = line => line.slice(0, NAME_LENGTH).match(/[\p{L}_][\p{L}\p{N}_]*/gu) ?? [];
+
+/* The number of words with which both lists begin. */
+function countSharedWords(words, otherWords) {
 	const first = words.findIndex((word, n) => word !== otherWords[n]);
 	return first < 0 ? words.length : first;
 }
 
+/* Prepares LINES for compareWithClosest, which looks at each of them many times. */
+const candidatesOf = lines => lines.slice(0, CHANGED_LINES_MAX).map(line => ({line, words: firstWordsOf(line)}));
+
 /* Compares LINE with the most similar of OTHERS. The first words count most, because they usually name a setting. */
 function compareWithClosest(line, others) {
 	const changedLength = ({start, end}) => end - start;
-	const comparisons = others.slice(0, CHANGED_LINES_MAX).map(other => ({...compare(line, other), shared: countSharedWords(line, other)}));
-	return comparisons.sort((a, b) => b.shared - a.shared || changedLength(a) - changedLength(b))[0];
+	const words = firstWordsOf(line), shared = others.map(other => countSharedWords(words, other.words)), most = Math.max(...shared);
+	const comparisons = others.filter((_, n) => shared[n] === most).map(other => compare(line, other.line));
+	return comparisons.reduce((best, next) => (changedLength(next) < changedLength(best) ? next : best));
 }
 
 /* Splits LINE into its changed and unchanged parts. A changed part is empty where LINE only lacks something that `other` has. */
@@ -91,8 +97,8 @@ function drawLines(before, after) {
 		if (room > 0) addContext(k);
 		/* The added lines get up to half of the room, so that the new text is shown too. */
 		const shown = removed.slice(0, Math.max(room / 2, room - added.length));
-		addChanged('del', '- ', i, shown, added, before);
-		addChanged('ins', '+ ', k, added, removed, after);
+		addChanged('del', '- ', i, shown, candidatesOf(added), before);
+		addChanged('ins', '+ ', k, added, candidatesOf(removed), after);
 		room -= removed.length - shown.length;
 		next = k + added.length;
 		if (room >= 0) addContext(Math.min(next + CONTEXT_LINES, places[n + 1]?.k ?? lines.length));
