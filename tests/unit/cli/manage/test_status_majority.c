@@ -124,9 +124,8 @@ TEST(a_corrected_verdict_still_begins_with_the_disagreement)
 
     ck_assert_int_eq(json_object_set_new(r.status, "verdict", joined), 0);
     status_correct_verdict(&r);
-    ck_assert_str_eq(
-        json_string_value(json_object_get(r.status, "verdict")),
-        "the endpoints disagree; one says: 5 of 5 members up; not all reach each other");
+    ck_assert_str_eq(json_string_value(json_object_get(r.status, "verdict")),
+                     "the endpoints disagree; 5 of 5 members up; not all reach each other");
     status_result_fini(&r);
 }
 
