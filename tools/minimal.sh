@@ -41,20 +41,27 @@ minimal_end() {
     fi
 }
 
+# keep_base ROOT BASE: the copy gets its name only when it is whole, because another trial may use BASES at the same time.
+keep_base() {
+    mkdir -p "$BASES"
+    cp -ax "$1" "$2.$$"
+    mv -T "$2.$$" "$2" 2>/dev/null || rm -rf "$2.$$" # the other trial was first
+}
+
 # minimal_make RELEASE ROOT: a system in ROOT, with what a program expects below /dev and /proc.
 minimal_make() {
-    base=$2
-    [ -z "${BASES:-}" ] || base=$BASES/$1
-    if [ ! -e "$base/usr/bin/apt-get" ]; then
+    if [ -n "${BASES:-}" ] && [ -e "$BASES/$1/usr/bin/apt-get" ]; then
+        cp -ax "$BASES/$1" "$2"
+    else
         keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-        mkdir -p "$base"
-        debootstrap --variant=minbase ${keyring:+--keyring="$keyring"} "$1" "$base" "$mirror" \
+        mkdir -p "$2"
+        debootstrap --variant=minbase ${keyring:+--keyring="$keyring"} "$1" "$2" "$mirror" \
             >"$work/log" 2>&1 || {
             tail -n 20 "$work/log"
             die 'debootstrap failed'
         }
+        [ -z "${BASES:-}" ] || keep_base "$2" "$BASES/$1"
     fi
-    [ "$base" = "$2" ] || cp -a "$base" "$2"
     cp /etc/resolv.conf "$2/etc/resolv.conf"
     # A server that a package starts would outlive the trial.
     printf '#!/bin/sh\nexit 101\n' >"$2/usr/sbin/policy-rc.d"
