@@ -100,11 +100,11 @@ void steps_move_member(const struct steps *s)
                    m->name);
     }
     if (is_between_services)
-        buf_printf(
-            s->out,
-            "For the same reason, if a setting such as listen-metrics-urls names %s or another "
-            "address of that host, first correct it in both places, without a restart.\n",
-            old->at.host);
+        buf_printf(s->out,
+                   "If a setting such as listen-metrics-urls names %s or another address of that "
+                   "host, first correct it in both places, without a restart.\n"
+                   "Otherwise %s cannot start at its new address.\n",
+                   old->at.host, m->name);
     if (changes_host)
         buf_lit(s->out, "Never start a copy beside the original, because both would vote as the "
                         "same member.\n");
