@@ -92,8 +92,9 @@ void steps_move_member(const struct steps *s)
                "of that run. Then give the right address.\n",
                m->name);
     if (is_service(s, old) && is_service(s, m)) {
-        buf_lit(s->out,
-                "If you have edited copse.yaml or ca.pem there, first make the same edits in ");
+        buf_printf(s->out,
+                   "If you have edited copse.yaml or ca.pem on %s, first make the same edits in ",
+                   old->at.host);
         settings_path(s->out, s->chain->dir, "", m->name);
         buf_printf(s->out,
                    ".\nOtherwise the installation is refused when %s has already stopped.\n",
