@@ -61,6 +61,9 @@ def check_that_a_wrong_value_stops_no_member(hosts):
 
 def undo_an_announcement(hosts):
     member_id = re.search(r"with ID (\w+)", hosts.type("add-member", [3])[COMPUTER])[1]
+    for host in HOSTS:  # each member answers from its own list, which can lag behind
+        ask = "copse --no-sync --endpoints http://%s:2379 member list" % host
+        wait_for(lambda ask=ask: member_id in hosts.must(COMPUTER, ask), host + " does not list the new member", pause_s=0.2)
     for step in hosts.manual.steps("remove-member")[:2]:
         hosts.must(COMPUTER, step.blocks[0].command.replace("m3", member_id))
 
