@@ -120,8 +120,10 @@ class Page:
         self.faults = []
         self.addresses = []
         self.dialogs = []
-        # In one window, a second tab would hide the first, and a hidden page does not draw.
-        self.target = browser.command("Target.createTarget", url="about:blank", newWindow=True)["targetId"]
+        # A second tab would hide the first, and a hidden page does not draw. So a second page gets its own window.
+        # The first does not, because a window of the full Chromium takes about as much processor time as a whole case.
+        window = {"newWindow": True} if browser.pages else {}
+        self.target = browser.command("Target.createTarget", url="about:blank", **window)["targetId"]
         self.session = browser.command("Target.attachToTarget", targetId=self.target, flatten=True)["sessionId"]
         browser.pages[self.session] = self
         for domain in ("Page", "Runtime", "Log", "Network"):
