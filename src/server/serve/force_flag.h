@@ -6,8 +6,9 @@
 #include "server/serve/bootstrap.h"
 #include "storage/disk/datadir.h"
 
-/* Returns true, and logs a warning, if the previous start had the flag. */
-bool force_flag_is_spent(const struct datadir *dir);
+/* Sets COUNTS to false, and logs a warning, if the previous start had the flag too. Fails if that
+ * is unknown. */
+int force_flag_counts(const struct datadir *dir, bool *counts, struct err *e) CP_MUST_CHECK;
 /* Records whether this start had the flag. Call it once the engine has started. */
 void force_flag_note(const struct datadir *dir, bool is_given);
 /* Lets the flag count at the next start, whatever the previous one had. */
