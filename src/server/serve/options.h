@@ -63,6 +63,7 @@ struct options {
     struct url_list join_peers; /* of --join, which holds only URLs after options_check */
     char *unused_dir; /* owned, or NULL: the user's data directory, if the package's is kept */
     unsigned char unused_dir_from; /* enum option_source */
+    int package_dir_error;         /* -errno if the package's directory could not be read */
     struct url_list listen_client, advertise_client, listen_peer, advertise_peer, listen_metrics;
 };
 
