@@ -3,6 +3,7 @@
 #include "service/install/install_priv.h"
 
 #include "base/durable_file.h"
+#include "cli/init/steps.h"
 
 #include <errno.h>
 #include <sched.h>
@@ -15,7 +16,7 @@ static const struct unit_trial trial = {.variables = MEMBER_FILES_WORK_DIR "/var
 static int advise_by_hand(struct host *h)
 {
     return host_advise(h, "If this host forbids mounts, as some containers do, or the unit has its "
-                          "own, follow " INSTALL_BY_HAND ".");
+                          "own, follow " STEPS_BY_HAND ".");
 }
 
 /* systemd may leave out a mount in silence, and a drop-in may add one. The helper has then read
