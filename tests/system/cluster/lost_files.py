@@ -178,6 +178,39 @@ def test_without_the_newest_segment_only_a_salvage_goes_on():
         assert m.start().get("/k") == "old"
 
 
+def test_a_salvage_saves_all_before_a_cut_or_a_missing_segment():
+    with Member() as m:
+        values = ["in segment %d" % n for n in range(3)]
+        for value in values:
+            if value != values[0]:
+                begin_segment(m)
+            m.put("/k", value)
+            m.put("/other", "the place of the cut")
+        assert m.stop() == 0
+        segments = files(m, "wal/*.wal")
+
+        def salvaged():
+            """Returns which of the values a salvage has saved, and whether it has reported a loss."""
+            copy, before = m.dir + "/copy", [path.read_bytes() for path in files(m, "wal/*.wal")]
+            backup = "backup", "--data-dir", m.data, "--backup-dir", copy
+            assert (copse("verify", m.data)[0], copse(*backup)[0], attempt(m)[0]) == (1, 1, 1)
+            status, said = copse(*backup, "--salvage")
+            assert status == 0 and [path.read_bytes() for path in files(m, "wal/*.wal")] == before
+            export = copse("export", "--from", copy)[1]
+            shutil.rmtree(copy)
+            return [value for value in values if value in export], "are left out" in said
+
+        for segment, value in zip(segments, values, strict=True):
+            whole = segment.read_bytes()
+            segment.write_bytes(whole[:whole.index(b"of the cut")])
+            assert salvaged() == ([value], True)
+            segment.write_bytes(whole[:-1])  # only the next segment can show that this byte was unused
+            assert salvaged() == ([values[-1]], segment == segments[-1])
+            segment.write_bytes(whole)
+        segments[1].unlink()
+        assert salvaged() == ([values[0]], True)
+
+
 def test_the_first_start_protects_the_log_of_an_older_release():
     with Member(program=released_program("1.8.0")) as m:
         begin_segment(m)
