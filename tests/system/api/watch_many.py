@@ -98,9 +98,15 @@ def test_where_it_continues():
             ahead = Stream(s, "key=/c/a&timeout=0&since=%s&minIndex=%d" % (since, now), meanwhile=lambda: s.put("/c/a"))
             same(ahead.rest()[-1], {"action": "sync", "index": now}, "minIndex with since=" + since)
             ahead.close()
-        timed = Stream(s, "key=/c/a&since=now&timeout=1")
-        same([x["action"] for x in timed.rest()], ["sync"], "timeout: one sync line says it all")
-        timed.close()
+        for timeout in "1", "0.5":
+            timed = Stream(s, "key=/c/a&since=now&timeout=" + timeout)
+            same([x["action"] for x in timed.rest()], ["sync"], "timeout: one sync line says it all")
+            timed.close()
+        for timeout in "86401", "9" * 30:
+            capped = s.connection()
+            capped.request("GET", "/v2/watch?key=/c/a&timeout=" + timeout)
+            same(capped.getresponse().status, 200, "a timeout above the limit")
+            capped.close()
         classic = s.connection()
         classic.request("GET", "/v2/keys/c?wait=true&timeout=1")
         same(classic.getresponse().read(), b"", "a classic wait ends empty")
@@ -119,7 +125,7 @@ def test_refusals():
                 ("key=/a&minIndex=x", 203, "The given index in POST form is not a number"),
                 ("key=/a&timeout=x", 205, "The given timeout in POST form is not a number"),
                 ("key=/a&timeout=-1", 205, "The given timeout in POST form is not a number"),
-                ("key=/a&timeout=86401", 209, "Invalid field")):
+                ("key=/a&timeout=0.5s", 205, "The given timeout in POST form is not a number")):
             for headers in {}, EVENTS:
                 status, body = s.ask("GET", "/v2/watch?" + query, headers=headers)
                 error = json.loads(body)
