@@ -45,6 +45,9 @@ enum v2_method {
     V2_M_OTHER,
 };
 
+/* The cause of error 300 while a server stops. */
+#define V2_SERVER_STOPPED "etcdserver: server stopped"
+
 /* Causes of error 300. copse's client retries a request if the cause begins with these words, also
  * in earlier releases, so they must never change. */
 #define V2_TOO_MANY_REQUESTS "etcdserver: too many requests"

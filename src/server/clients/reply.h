@@ -4,8 +4,6 @@
 
 #include "server/clients/request.h"
 
-#define CAUSE_STOPPED "etcdserver: server stopped"
-
 void reply_send(struct request *k, struct api_reply *r);
 /* The reply of a watch whose only event is already there. It is chunked whatever its size, and the
  * event counts once for all clients that get it. */
