@@ -85,6 +85,9 @@ static void list_absent_listeners(struct install *in, const struct url_list *url
 
 #define LACKS_ADDRESSES                                                                            \
     "this host lacks the addresses of these listeners, so the server may fail to start:"
+#define WHERE_LISTENERS_ARE_SET                                                                    \
+    "in the copse.yaml that you send. If that file lacks a URL, look in " VARIABLES_FILE           \
+    ", or run copse service show."
 
 static int refuse_listeners(struct install *in)
 {
@@ -92,8 +95,7 @@ static int refuse_listeners(struct install *in)
 
     HOST_REFUSE(next, LACKS_ADDRESSES);
     buf_span(&next->advice, buf_as_span(&in->absent));
-    host_advise(next, "Correct them in the copse.yaml that you send. If that file lacks a URL, "
-                      "look in " VARIABLES_FILE ", or run copse service show.");
+    host_advise(next, "Correct them " WHERE_LISTENERS_ARE_SET);
     host_advise(next, "If the URLs are right, bring the addresses up first. Give --overwrite only "
                       "if they come up later, before the server starts.");
     if (in->losses.len + in->changes.len > 0)
@@ -107,9 +109,12 @@ int install_check_listeners(struct install *in)
 {
     list_absent_listeners(in, &in->next.options.listen_client, "clients");
     list_absent_listeners(in, &in->next.options.listen_metrics, "metrics");
-    if (in->absent.len > 0 && !in->may_overwrite)
+    if (install_needs_addresses(in) && !in->may_overwrite)
         return refuse_listeners(in);
     if (in->absent.len > 0)
-        fprintf(stderr, "Warning: " LACKS_ADDRESSES "\n%s", buf_cstr(&in->absent));
+        fprintf(stderr,
+                "Warning: " LACKS_ADDRESSES "\n%sUnless the addresses come up before it starts, "
+                                            "correct them " WHERE_LISTENERS_ARE_SET "\n",
+                buf_cstr(&in->absent));
     return 0;
 }
