@@ -374,6 +374,50 @@ def test_delete_stays_within():
         assert b.ask("GET", "/v2/keys/app/_hidden/z")[0] == 200 and b.ask("GET", "/v2/keys/other")[0] == 200
 
 
+def take_lease(server, key):
+    assert server.ask("POST", "/v2/leases" + key, "ttl=900&value=holder").status == 201
+
+
+def check_refusal(server, text, reason):
+    """Both the import and its dry run refuse TEXT, and nothing is written."""
+    index = server.index()
+    for dry_run in ["--dry-run"], []:
+        out, messages = client(server, "import", "--delete", *dry_run, text=text, status=1)
+        assert out == "" and reason in messages and messages.endswith("; nothing was written\n"), messages
+    assert server.index() == index
+
+
+def test_live_leases_are_not_overwritten():
+    with Member() as m:
+        take_lease(m, "/app/lock")
+        m.ctl("set", "--lease", "/app/lock", "/app/bound", "1")
+        put(m, "/app/session", value="1", ttl=900)
+        text, held = exported(m, "/app"), [m.node("/app/lock"), m.node("/app/bound")]
+        edited = text.replace('"1"', '"2"')
+        note = "not written, a lock or a registered service holds it: /app/bound\n"
+        assert client(m, "import", "--dry-run", text=edited) == ('~ /app/session "1" -> "2"\n', note)
+        assert client(m, "import", text=edited) == ("1 written, 0 refreshed, 0 deleted, 2 unchanged, 0 expired\n", note)
+        assert [m.node("/app/lock"), m.node("/app/bound")] == held
+
+        client(m, "import", text=text.replace("/app", "/copy"))
+        assert "ttl" in m.node("/copy/lock")
+        client(m, "import", "--delete", text='{"key":"/app/lock","value":"permanent"}\n{"exported":"/app"}')
+        assert m.get("/app/lock") == "permanent"
+
+
+def test_live_leases_are_not_deleted():
+    mark = '{"exported":"/app"}\n'
+    with Member() as m:
+        take_lease(m, "/app/up/web1")
+        for key in "/app/up/web", "/app/up/web10":
+            put(m, key, value="1", ttl=900)
+        for key in "/app/up", "/app/up/web1/port":
+            check_refusal(m, '{"key":"%s","value":"1"}\n' % key + mark, "a lock or a registered service is in the way")
+        out, messages = client(m, "import", "--delete", text=mark)
+        assert counts(out)["deleted"] == 2 and m.get("/app/up/web1") == "holder"
+        assert messages == "not deleted, a lock or a registered service holds it: /app/up/web1\n"
+
+
 def test_refused_by_the_server():
     with Member() as b:
         lines = ['{"key":"/k%d","value":"1"}\n' % n for n in range(300)]
@@ -579,6 +623,14 @@ def test_keys_with_leases():
         assert "ttl" not in exported(mock.url)
         mock.pages["/v2/leases"] = 401, "{}"
         client(mock.url, "export", status=4)
+
+
+def test_import_needs_no_list_of_leases():
+    tree = 200, {"node": {"key": "/x", "value": "1", "modifiedIndex": 1}}
+    for status in 200, 401, 403, 404, 502:
+        with Pages({"/v2/keys/x": tree, "/v2/leases": (status, "<html>")}, changes=1) as gateway:
+            out, messages = client(gateway.url, "import", text='{"key":"/x","value":"2","ttl":900}')
+            assert (counts(out)["written"], messages) == (1, "")
 
 
 def test_slow_listings_are_waited_for():
