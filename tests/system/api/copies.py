@@ -165,7 +165,7 @@ def test_the_largest_values_are_carried():
         assert all(b.ask("GET", "/v2/keys%s?raw" % key).body == value for key, value in values.items())
         assert "ttl" in b.node("/text")
         beyond = json.dumps({"key": "/beyond", "value": "x" * ((10 << 20) + 1)})
-        assert "too large for this server" in b.ctl("import", input=beyond, status=4).stderr
+        check_refusal(b, '{"key":"/a","value":"1"}\n%s\n{"exported":"/"}' % beyond, "line 2: the value of /beyond is larger than 10 MiB")
     if Etcd.program:
         with Etcd() as etcd:
             assert etcd.ctl("import", input=text, status=None).returncode != 0
@@ -416,6 +416,21 @@ def test_live_leases_are_not_deleted():
         out, messages = client(m, "import", "--delete", text=mark)
         assert counts(out)["deleted"] == 2 and m.get("/app/up/web1") == "holder"
         assert messages == "not deleted, a lock or a registered service holds it: /app/up/web1\n"
+
+
+def test_a_value_replaces_a_directory_wholly_or_not_at_all():
+    text = "".join('{"key":"/_app/%s","value":"1"}\n' % name for name in "abc") + '{"exported":"/_app"}'
+    for kind in {a for a, _ in kinds()}:
+        with kind() as server:
+            for key in "a/x", "b/deep/x", "c/x_y", "_beside":
+                put(server, "/_app/" + key, value="old")
+            obstacles = {"a/_note": "/_app/a/_note, whose name is hidden", "b/deep/_note": "/_app/b/deep/_note", "c/%FF": "not UTF-8"}
+            for key, reason in obstacles.items() if kind is Member else ():
+                assert server.ask("PUT", "/v2/keys/_app/" + key, "value=1").status == 201
+                check_refusal(server, text, reason)
+                assert server.ask("DELETE", "/v2/keys/_app/" + key).status == 200
+            client(server, "import", "--delete", text=text)
+            assert [server.get("/_app/" + name) for name in ("a", "b", "c", "_beside")] == ["1", "1", "1", "old"]
 
 
 def test_refused_by_the_server():
