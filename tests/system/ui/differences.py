@@ -6,7 +6,7 @@ import random
 import sys
 
 from browser import CTRL
-from tab import Tab, look_at, main, put, retype
+from tab import Tab, go, look_at, main, put, retype
 
 from lib.member import Member
 
@@ -116,14 +116,27 @@ def test_an_undo_in_many_places_drops_its_context():
     with Member() as server:
         put(server, "/app/k", text)
         assert server.ask("PUT", "/v2/history/app").status == 201
-        for after, has_context in (text.replace("line 5", "new"), True), (text.replace("5\n", "5 new\n"), False):
-            put(server, "/app/k", after)
+        for changed, context in ([5], [3, 4, 6, 7]), ([5, 15, 25, 35], [4, 14, 24, 34]), (range(5, 45, 5), []):
+            put(server, "/app/k", text)
+            put(server, "/app/k", "".join("%s %d\n" % ("new" if n in changed else "line", n) for n in range(50)))
             with Tab(server, "#/app") as page:
                 page.click("button.undo")
                 page.wait_text("1 to write")
                 assert page.run("(box => box.scrollHeight - box.clientHeight)(document.querySelector('.plan'))") == 0
-                assert page.run("document.querySelector('.plan div.hint').checkVisibility()") == has_context
-                look_at(page, "diff-undo-" + ("one" if has_context else "many"))
+                shown = page.run("[...document.querySelectorAll('.plan div.hint')].filter(e => e.checkVisibility()).map(e => e.textContent.trim())")
+                assert shown == ["line %d" % n for n in context]
+                look_at(page, "diff-undo-%d" % len(changed))
+
+
+def test_the_page_invents_no_past():
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/app").status == 201
+        put(server, "/app/session", "1", ttl=900)
+        with Tab(server, "#/app") as page:
+            page.click("button.undo")
+            assert page.wait("document.querySelector('.transaction .error').textContent").startswith("nothing to undo: ")
+            go(page, "/never")
+            page.wait_text("There is no such key.")
 
 
 def test_lines_are_paired_by_their_names():

@@ -95,7 +95,7 @@ def test_keyboard_does_everything():
             page.wait("!!document.querySelector('dialog')")
             page.press("Enter")
             page.wait("!document.querySelector('dialog')")
-            page.wait_text("There is no such key any more.")
+            page.wait_text("There is no such key.")
             page.press("/")
             page.type("moTD")
             page.wait("document.querySelectorAll('.row').length === 2")
@@ -153,7 +153,7 @@ def test_directories_are_deleted_by_name():
             page.wait_text("This is not services.")
             page.type("services")
             page.press("Enter")
-            page.wait_text("There is no such key any more.")
+            page.wait_text("There is no such key.")
         assert server.ask("GET", "/v2/keys/services")[0] == 404
 
 

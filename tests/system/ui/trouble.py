@@ -122,7 +122,7 @@ def test_hidden_tabs_ask_nothing():
             page.wait("window.ticks >= 3")
             assert page.addresses[known:] == [], page.addresses[known:]
             page.run(SHOW)
-            page.wait_text("There is no such key any more.")
+            page.wait_text("There is no such key.")
 
 
 def test_a_late_frame_asks_nothing():
