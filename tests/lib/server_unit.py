@@ -77,6 +77,8 @@ def run(unit, pid_file=None):
     for target in settings.get("StandardOutput", []):
         os.dup2(os.open(target.removeprefix("file:"), os.O_WRONLY | os.O_CREAT, 0o600), 1)
     words = [word.replace("$$", "$") for word in words_of(settings["ExecStart"][0])]
+    if "~CAP_NET_BIND_SERVICE" in settings.get("CapabilityBoundingSet", []):
+        os.execvpe("setpriv", ["setpriv", "--bounding-set", "-net_bind_service", *words], environment)
     os.execve(words[0], words, environment)
 
 
@@ -112,6 +114,7 @@ def show(unit):
     print("UnitFileState=" + ("enabled" if is_enabled else "disabled"))
     print("MainPID=%d" % int(read(STATE + unit + ".pid") or 0))
     print("FragmentPath=%s\nDropInPaths=%s" % ("".join(files_of(unit)[:1]), read(STATE + unit + ".drop-ins") or ""))
+    print("TriggeredBy=" + ("copse.socket" if os.path.exists("/run/copse.socket") else ""))
     settings = settings_of(unit)
     print("User=" + "".join(settings.get("User", [])[-1:]))
 
