@@ -13,7 +13,7 @@ import tempfile
 
 from lib import page
 from lib.client import Client
-from lib.harness import PATIENCE_S, Skipped, run
+from lib.harness import PATIENCE_S, Skipped, run, wait_for
 from lib.member import Member
 
 TOP = os.environ["TOP_SRCDIR"]
@@ -140,6 +140,17 @@ def test_pages_give_what_they_say():
             print("%s:%d: $ %s\n%s--- instead of\n%s" % (path, step.line, step.command, output, step.output))
         assert not wrong, "%s: %d commands print something else" % (path, len(wrong))
     assert seen > 8
+
+
+def test_jq_reads_a_snapshot():
+    if not shutil.which("jq"):
+        raise Skipped("jq is not installed")
+    command = re.search(r"^jq .*", read(os.path.join(TOP, "doc", "design.md")), re.M)[0]
+    with Member("--snapshot-count", "5") as member:
+        def lists_the_key():
+            member.put("/app/port", "8080")
+            return subprocess.getoutput(command.replace("/var/lib/copse", member.data)) == "/app/port = 8080"
+        wait_for(lists_the_key, "jq does not list the key")
 
 
 def test_all_flags_of_etcd_are_known():
