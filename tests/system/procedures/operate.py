@@ -290,6 +290,15 @@ def remove_member(site, steps):
     update_endpoints(site)
 
 
+@procedure("undo-removal", when=lambda site: site.kind == "init" and len(site.members) > 1)
+def undo_removal(site, steps):
+    member = site.random.choice(site.members)
+    sh("copse init prod --remove " + member.name)
+    steps.cast(m3=member)
+    steps.type()
+    assert sh("cat prod/%s/key.pem" % member.name) == on(member.host, "cat /etc/copse/key.pem")
+
+
 def add(site, steps, count=1):
     """Returns the new members."""
     present = copy.copy(site)

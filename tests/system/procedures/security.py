@@ -223,6 +223,18 @@ def change_ca(site, steps):
         assert trusted.count("BEGIN CERTIFICATE") == 1 and trusted != old_ca, host
 
 
+@procedure("init-directory-lost", when=lambda site: site.kind == "init")
+def init_directory_lost(site, steps):
+    sh("rm -r prod")
+    steps.type()
+    site.has_first_password = False
+    with Steps(site, "root-password") as password_steps:
+        password_steps.cast(m1=site.random.choice(site.members))
+        password_steps.type()
+    with Steps(site, "change-ca") as ca_steps:
+        change_ca(site, ca_steps)
+
+
 # ---- a reverse proxy ----
 
 @procedure("nginx")
