@@ -363,6 +363,7 @@ def test_each_certificate_becomes_due_and_expires_while_the_server_runs():
                 yield event not in m.log() and set(m.due()) == set([] if days_left else files.values())
                 for side, path in files.items():
                     m.logs("%s side=%s file=%s" % (event, side, f.top / path))
+                assert all("in security.md" in line for line in m.log().splitlines() if event in line)
                 assert set(m.due()) == set(files.values()), (name, days_left)
                 assert shakes_hands(m.https, str(f.top / "ca"), *f.identity("guest.pem", chain)) == bool(days_left), name
         across_a_moment(scene)
