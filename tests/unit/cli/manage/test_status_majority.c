@@ -95,6 +95,18 @@ TEST(a_stop_is_approved_only_if_the_others_can_elect_a_leader)
                 check_each_stop(network_of(size, broken, symptom));
 }
 
+TEST(a_member_is_named_by_its_name_or_its_id, .times = 3)
+{
+    struct status_result r = ask(&(struct network){.size = 3}, 1);
+    json_t *member = json_array_get(json_object_get(r.status, "members"), (size_t)_i);
+
+    ck_assert_int_eq(json_object_set_new(member, "name", json_string("web")), 0);
+    ck_assert_uint_eq(status_without(&r, "web").others_up, 2);
+    ck_assert_uint_eq(status_without(&r, ids[_i]).others_up, 2);
+    ck_assert(!status_without(&r, "we").is_known);
+    status_result_fini(&r);
+}
+
 static void check_verdict(struct network n, const char *expected)
 {
     struct status_result r = ask(&n, n.size);
@@ -114,6 +126,27 @@ TEST(the_verdict_promises_no_spare_member_while_a_link_is_broken)
         check_verdict(
             network_of(3, 1U << link, CALLER_REPORTS_ADDRESS),
             "3 of 3 members up; not all reach each other, so one failure can stop writes");
+}
+
+TEST(a_member_that_is_down_is_no_broken_link, .times = 4)
+{
+    struct network n = {.size = 5, .symptom = CALLEE_HEARS_NOTHING};
+    unsigned down = (unsigned)_i + 1;
+
+    for (unsigned i = 0; i < n.size; i++)
+        n.fails[down][i] = n.fails[i][down] = i != down;
+    check_verdict(n, "as sent");
+}
+
+TEST(a_broken_link_does_not_hide_that_there_is_no_leader)
+{
+    const struct network n = network_of(3, 1, CALLER_REPORTS_ADDRESS);
+    struct status_result r = ask(&n, n.size);
+
+    ck_assert_int_eq(json_object_set_new(r.status, "leader", json_null()), 0);
+    status_correct_verdict(&r);
+    ck_assert_str_eq(json_string_value(json_object_get(r.status, "verdict")), "as sent");
+    status_result_fini(&r);
 }
 
 TEST(a_corrected_verdict_still_begins_with_the_disagreement)
