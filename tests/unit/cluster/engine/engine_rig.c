@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "cluster/engine/status.h"
 #include "cluster/wire/transport.h"
+#include "cluster/wire/frame.h"
 #include "data/codec/command.h"
 
 #include <stdio.h>
@@ -122,6 +123,13 @@ void fx_ignore_peers(void *ctx, const struct wire_peer *peers, unsigned n)
     (void)ctx;
     (void)peers;
     (void)n;
+}
+
+bool fx_discard_frame(void *ctx CP_UNUSED, uint64_t to CP_UNUSED, struct frame **f)
+{
+    frame_free(*f);
+    *f = NULL;
+    return true;
 }
 
 void fx_setup_clocked(void)

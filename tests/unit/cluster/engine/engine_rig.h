@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 struct command;
+struct frame;
 struct wire_peer;
 
 struct fixture {
@@ -49,6 +50,7 @@ void fx_setup_on(const struct diskio *io, uint64_t segment_bytes);
 void fx_setup_stepped(const struct wire *wire);
 /* For a wire that leads nowhere. */
 void fx_ignore_peers(void *ctx, const struct wire_peer *peers, unsigned n);
+bool fx_discard_frame(void *ctx, uint64_t to, struct frame **f);
 /* The same with a wire to nobody, and a fake clock that begins at 0. */
 void fx_setup_clocked(void);
 void fx_teardown(void);

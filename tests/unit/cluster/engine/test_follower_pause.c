@@ -15,13 +15,6 @@
 static struct memory_budget budget;
 static uint64_t last_term; /* of the follower's log */
 
-static bool discard(void *ctx CP_UNUSED, uint64_t to CP_UNUSED, struct frame **f)
-{
-    frame_free(*f);
-    *f = NULL;
-    return true;
-}
-
 static void sync_log(void)
 {
     do
@@ -61,7 +54,7 @@ static bool takes(size_t value_bytes, bool is_committed)
 
 static void setup(void)
 {
-    static const struct wire wire = {.peers = fx_ignore_peers, .send = discard};
+    static const struct wire wire = {.peers = fx_ignore_peers, .send = fx_discard_frame};
     fx_setup_stepped(&wire);
     fx_stop();
     memory_budget_init(&budget, 1024 * MIB);
