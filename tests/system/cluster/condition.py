@@ -227,6 +227,19 @@ def test_a_watch_of_our_client_outlasts_a_member_that_turns_it_away():
     assert status == 0 and text.startswith("seen\n"), text
 
 
+def test_a_restarted_member_is_ready_only_with_the_writes_that_it_missed():
+    with cluster(*NEVER_LEADS) as (c, behind):
+        behind.stop()
+        for _ in range(40):
+            c.all[0].insist("/large", "x" * 100_000)
+        for m in c.all[:2]:
+            m.insist("/k", "new")
+        behind.proxy.delay_s = 0.02
+        behind.launch(c.initial(), *NEVER_LEADS)
+        wait_for(lambda: behind.read("/version") and 200 in checks(behind), "it does not catch up")
+        assert behind.get("/k") == "new"
+
+
 def test_status_blames_no_member_that_the_leader_hears():
     with cluster(*NEVER_LEADS) as (c, deaf):
         leader = c.leader()

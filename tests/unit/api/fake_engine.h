@@ -16,7 +16,7 @@ struct engine {
     _Atomic uint64_t raft_index; /* these two: read by any thread */
     _Atomic int64_t now_ns;
     int64_t wall_offset_ns;
-    bool leader, log_full, loading, starting, turns_reads_away;
+    bool leader, log_full, loading, starting, catching_up, turns_reads_away;
     unsigned condition; /* further ailments */
     bool full;   /* takes no write */
     bool shared; /* with other members: quorum reads have to be confirmed */

@@ -64,6 +64,28 @@ TEST(all_readers_agree_with_the_manual)
     }
 }
 
+TEST(a_member_that_catches_up_fails_its_checks_but_serves_reads)
+{
+    engine.own_status.reach = MEMBER_UP;
+    engine.other_status.standby = true;
+    engine.catching_up = true;
+    api.caught_up_index = API_NOT_CAUGHT_UP;
+    ck_assert(status_of("/health") == 503 && status_of("/readyz") == 503);
+    ck_assert(says("/version", "X-Copse-Quorum: false") && says("/metrics", "\ncopse_ready 0"));
+    ck_assert_str_eq(shown_state(), "`starting`");
+    ck_assert_int_eq(status_of("/v2/keys/"), 200);
+}
+
+TEST(a_member_that_cannot_catch_up_names_only_the_obstacle, .times = 2)
+{
+    engine.catching_up = true;
+    engine.condition = _i == 0 ? AILMENT_NO_LEADER : AILMENT_STALLED;
+    ck_assert(status_of("/health") == 503 && status_of("/readyz") == 503);
+    ck_assert(!says("/metrics", "copse_condition{cause=\"starting\"} 1"));
+    engine.starting = true;
+    ck_assert(says("/metrics", "copse_condition{cause=\"starting\"} 1"));
+}
+
 TEST(other_clients_wait_for_the_refusal_that_ours_gets_at_once, .times = 2)
 {
     struct api_request rq = {.target = SPAN("/v2/keys/a"), .is_own_client = true};

@@ -14,7 +14,7 @@ enum ailment {
     AILMENT_LOADING = 1 << 1,     /* it has freed its tree to load the leader's snapshot */
     AILMENT_NO_LEADER = 1 << 2,   /* or none that can reach a majority */
     AILMENT_CUT_OFF = 1 << 3,     /* it has had no leader for as long as a request may wait */
-    AILMENT_STARTING = 1 << 4,    /* see engine_is_ready */
+    AILMENT_STARTING = 1 << 4,    /* see engine_is_ready and engine_is_current */
     AILMENT_NO_ACCOUNTS = 1 << 5, /* it needs accounts, and the cluster has none yet */
     AILMENT_UNHEARD = 1 << 6,     /* it hears its leader, but cannot call it */
     AILMENT_STALLED = 1 << 7,     /* it is late, for a reason that keeps it from catching up */

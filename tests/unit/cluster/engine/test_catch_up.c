@@ -1,0 +1,63 @@
+/* When a follower counts as caught up after its start. The test plays the leader. */
+#include "engine_rig.h"
+
+#include "cluster/engine/parts_priv.h"
+#include "data/codec/command.h"
+
+#define LEADER 7
+#define TERM   100
+
+static uint64_t last_term; /* of the follower's log */
+
+/* Sends the next write, from a leader that has committed AHEAD more entries after it. */
+static void send_write(uint64_t ahead)
+{
+    struct engine *e = fx.engine;
+    struct command write = {.kind = COMMAND_STORE, .op = fx_put("/k", "v")};
+    struct peer_message *m = peer_message_new(PEER_APPEND, LEADER, e->env.self, 1);
+    struct frame *f = frame_new(FRAME_MESSAGE, LEADER, e->env.self);
+
+    m->append.prev_index = consensus_last_index(e->env.consensus);
+    m->append.prev_term = last_term;
+    m->append.commit = m->append.prev_index + 1 + ahead;
+    m->append.entries[0] =
+        (struct log_entry){.term = TERM, .type = ENTRY_COMMAND, .payload = command_encode(&write)};
+    m->term = last_term = TERM;
+    f->message = m;
+    engine_receive(e, f);
+    do
+        engine_step(e);
+    while (wal_step(e->env.wal));
+}
+
+static uint64_t newest_index(void)
+{
+    return store_index(engine_store(fx.engine));
+}
+
+/* The rig's member starts alone, so it is current at once, and has to forget that. */
+static void setup(void)
+{
+    static const struct wire wire = {.peers = fx_ignore_peers, .send = fx_discard_frame};
+
+    fx_setup_stepped(&wire);
+    fx_stop();
+    fx_fake = (struct fx_clock){0};
+    fx_start_on(&fx_fake_clock);
+    ck_assert(engine_is_current(fx.engine, newest_index()));
+    last_term = consensus_term(fx.engine->env.consensus);
+    send_write(0);
+    fx.engine->published.current_index = fx.engine->published.goal_index = UINT64_MAX;
+}
+
+TEST_DEFAULTS(.setup = setup, .teardown = fx_teardown);
+
+TEST(a_follower_becomes_current_although_the_leader_stays_ahead)
+{
+    for (unsigned writes = 1; writes <= 5; writes++) {
+        send_write(2);
+        ck_assert(engine_is_ready(fx.engine, newest_index()));
+        ck_assert_int_eq(engine_is_current(fx.engine, newest_index()), writes >= 3);
+        ck_assert_int_eq(engine_is_current(fx.engine, newest_index() - 1), writes >= 4);
+    }
+}
