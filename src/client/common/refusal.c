@@ -88,7 +88,7 @@ int refusal_of_member(const char *endpoint, const struct http_reply *reply, stru
             f->index = 0;
     }
     reply_reason(reply, &reason);
-    if (cause == FAIL_CROWDED && voice_get() == VOICE_PLAIN)
+    if (cause == FAIL_CROWDED && reason.len == 0 && voice_get() == VOICE_PLAIN)
         buf_lit(&reason, "too many connections");
     describe_refusal(fail_prefixed(f), endpoint, reply, buf_as_span(&reason));
     buf_fini(&reason);
