@@ -19,6 +19,10 @@
  * bakes until it passes. A trial has one attempt, and gets no verdict. A canary that has passed its
  * bake still fails if it becomes unhealthy before the trial ends.
  *
+ * A reload that cannot be started sends the machine back, but never refuses a version, because the
+ * service has not seen it. If CMD cannot be started, that counts as any other failure, because the
+ * version may have made the service use up all processes or memory.
+ *
  * The second attempt follows a random pause of at most a bake, so that a fleet does not make it all
  * at once.
  *
