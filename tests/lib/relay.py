@@ -20,6 +20,8 @@ class Relay(Listener):
         self.requests = []  # the first line of each piece that a client, other than a member, has sent
         self.watches = 0  # that the server has begun to answer
         self.delay_s = 0  # of new connections: a pause before each piece is passed on
+        self.passes = threading.Event()  # while it is clear, data is held back, and none is lost
+        self.passes.set()
         self.forgotten = 0  # the first so many connections drop everything
         self.is_cut, self.cut_from = False, set()
         super().__init__(port)
@@ -91,6 +93,7 @@ class Relay(Listener):
             for s in select.select([client, server], [], [])[0]:
                 time.sleep(delay_s)
                 data = s.recv(65536)
+                self.passes.wait()
                 if s is client and b"\r\n\r\n" not in head:
                     head += data
                     if sender := re.search(rb"X-Copse-From: ([0-9a-f]+)\r", head, re.I):
