@@ -148,6 +148,20 @@ def test_bad_change_is_refused_until_an_input_changes_or_sighup_comes():
             m.becomes("current", index=m.store("fixed,"))
 
 
+def test_daemon_of_the_reload_can_write_after_pull_has_stopped():
+    """The daemon also ends if the test fails, because its directory is then removed."""
+    daemon = "(while [ -e dest ]; do sleep 0.05; done; echo output; echo errors >&2; touch survived) &"
+    with Service() as m:
+        index = m.store("good,")
+        with m.watch("--reload", daemon, *REPORT, "--report-output") as pull:
+            m.reports(index)
+            pull.terminate()
+            pull.ended()
+            m.dest.unlink()
+            wait_for((m.home / "survived").exists, "the daemon has died")
+            wait_for(lambda: {"output", "errors"} <= set(pull.text().splitlines()), "the daemon's output is lost")
+
+
 def test_grace_comes_first_and_a_change_does_not_wait_for_it():
     with Service() as m:
         good = m.settle("good,")
