@@ -10,6 +10,7 @@ import sys
 from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
+from lib.mock import Mock
 from system.pull.machine import REPORT, content
 from system.pull.service import LONG, REFUSED, SERVICE, SHORT, Service
 
@@ -272,6 +273,28 @@ def test_lock_outlasts_a_restart_of_the_server_and_returns_after_a_removal():
             m.ask("DELETE", "/v2/keys" + LOCK[1])
             pull.says("the lock /locks/web has expired, or was removed")
             m.has(LOCK[1], "/status/m")
+
+
+def test_release_is_repeated_once_after_a_cut_connection():
+    def answer(request):
+        if request.requestline.startswith("DELETE /v2/leases"):
+            releases.append(request.path)
+            return
+        response = m.ask(request.command, request.path, request.body or None, dict(request.headers))
+        request.reply(*response, *(pair for pair in response.headers.items() if pair[0].lower().startswith(("x-", "etag"))))
+
+    def is_repeated():
+        """On a busy machine, the first request may time out before it is cut."""
+        releases.clear()
+        m.ask("DELETE", "/v2/keys" + LOCK[1])
+        m.store("after %d," % m.index())
+        m.pull("--endpoints", gateway.url, *LOCK, "--reload", "true")
+        return len(releases) == 2
+
+    releases = []
+    with Service() as m, Mock(answer) as gateway:
+        m.settle("good,")
+        wait_for(is_repeated, "the release is not sent exactly twice")
 
 
 if __name__ == "__main__":
