@@ -226,6 +226,7 @@ def change_ca(site, steps):
 @procedure("init-directory-lost", when=lambda site: site.kind == "init")
 def init_directory_lost(site, steps):
     sh("rm -r prod")
+    steps.cast(m1=site.members[0])
     steps.type()
     site.has_first_password = False
     with Steps(site, "root-password") as password_steps:
