@@ -22,6 +22,7 @@ from system.durable.sweep_jobs import KEYS
 from system.durable.sweep_states import STORE, TESTED, keys
 
 SETUP = shlex.quote(str(Path(__file__).resolve().with_name("sweep_setup.sh")))
+OFFLINE = "serve", "restore", "verify", "dump", "init"  # these contact no server, and so need no patience
 DISK_SIZE = 100000  # in blocks, and in inodes
 
 Run = collections.namedtuple("Run", "status output errors state")  # the status of a hang is None
@@ -50,8 +51,8 @@ def has_exited(process, wait_s):
 
 def served_keys(process, server):
     """Returns None if the server exits without serving."""
-    wait_for(lambda: has_exited(process, 0.01) or keys(server), "the server neither serves nor exits")
-    return keys(server)
+    found = wait_for(lambda: has_exited(process, 0.01) or keys(server), "the server neither serves nor exits")
+    return None if found is True else found
 
 
 def store_keys():
@@ -125,7 +126,7 @@ class Bench:
     def run(self, trouble):
         """A server has succeeded if it serves, and its keys count as its output."""
         job, served = self.job, None
-        words = [*trouble.prefix, "copse", *(() if job.verb == "serve" else PATIENT), *shlex.split(job.command)]
+        words = [*trouble.prefix, "copse", *(() if job.verb in OFFLINE else PATIENT), *shlex.split(job.command)]
         output, errors = self.top / "output", self.top / "errors"
         with open(job.stdin, "rb") as stdin, open(output, "wb") as stdout, open(errors, "wb") as stderr, trouble.during():
             process = subprocess.Popen(words, stdin=stdin, stdout=stdout, stderr=stderr, env=os.environ | job.variables,

@@ -32,7 +32,7 @@ class Judge:
 
     def difference(self, run):
         right = self.right
-        items = [f"{name} is {run.state.get(name)}, not {right.state.get(name)}" for name in sorted(run.state | right.state)
+        items = [f"{name} is {run.state.get(name)!r}, not {right.state.get(name)!r}" for name in sorted(run.state | right.state)
                  if run.state.get(name) != right.state.get(name)]
         lines = [f"it prints {line!r:.100}, not {wanted!r:.100}"
                  for line, wanted in itertools.zip_longest(run.output.split("\n"), right.output.split("\n")) if line != wanted]

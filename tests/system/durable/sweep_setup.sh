@@ -5,7 +5,7 @@ peer=http://127.0.0.1:12380
 
 copse() {
     case $1 in
-    set | rm | export | pull) command copse --timeout "${PATIENCE_S}s" --total-timeout "${PATIENCE_S}s" "$@" ;;
+    set | rm | export | pull | backup) command copse --timeout "${PATIENCE_S}s" --total-timeout "${PATIENCE_S}s" "$@" ;;
     *) command copse "$@" ;;
     esac
 }
