@@ -51,7 +51,7 @@ keep_base() {
 # minimal_make RELEASE ROOT: a system in ROOT, with what a program expects below /dev and /proc.
 minimal_make() {
     if [ -n "${BASES:-}" ] && [ -e "$BASES/$1/usr/bin/apt-get" ]; then
-        cp -ax "$BASES/$1" "$2"
+        cp -axT "$BASES/$1" "$2"
     else
         keyring=/usr/share/keyrings/debian-archive-keyring.gpg
         mkdir -p "$2"

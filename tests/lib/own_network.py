@@ -38,6 +38,13 @@ def own_network(scratch):
     return True
 
 
+def own_mounts():
+    """For root in a chroot, where no user namespace can be made. Returns False unless later mounts stay private, which needs the root
+    directory to be a mount point."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    return libc.unshare(CLONE_NEWNS) == 0 and libc.mount(b"none", b"/", None, MS_REC | MS_PRIVATE, None) == 0
+
+
 def run_in_own_network():
     """Runs the cases of the script, which may listen on all addresses."""
     with tempfile.TemporaryDirectory() as scratch:
