@@ -109,7 +109,11 @@ int install_check_listeners(struct install *in)
 {
     list_absent_listeners(in, &in->next.options.listen_client, "clients");
     list_absent_listeners(in, &in->next.options.listen_metrics, "metrics");
-    if (install_needs_addresses(in) && !in->may_overwrite)
+
+    /* A move stops the member as soon as the dry run on its new host has passed. */
+    bool stops_move = in->is_dry_run && in->absent.len > 0;
+
+    if ((install_needs_addresses(in) || stops_move) && !in->may_overwrite)
         return refuse_listeners(in);
     if (in->absent.len > 0)
         fprintf(stderr,
