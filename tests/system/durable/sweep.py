@@ -35,9 +35,8 @@ def print_trials(job, top, user):
     judge = Judge(bench)
     for kind in job.troubles.split():
         for trouble in KINDS[kind](bench):
-            if trouble.text != job.spared:
-                verdict, reason = judge.try_with(trouble)
-                print(f"{verdict}: {job.name} with {trouble.text}: {reason}", flush=True)
+            verdict, reason = judge.try_with(trouble)
+            print(f"{verdict}: {job.name} with {trouble.text}: {reason}", flush=True)
 
 
 def sweep(job, shown, verdicts):

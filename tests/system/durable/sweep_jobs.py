@@ -28,7 +28,6 @@ class Job:
     varies: str = r"index \d+|lasts \d+ more"  # the part of the output that differs from run to run
     in_steps: bool = False  # a failure may leave some items of the state old and others new
     warning: str = ""  # a pattern for the message that excuses another result
-    spared: str = ""  # a trouble that no program could get right
 
     @property
     def verb(self):
@@ -50,8 +49,7 @@ JOBS = [
     Job("serve-wal-dir", SERVE, "data 'wal-dir: wal'"),
     Job("serve-first", SERVE, "settings 'data-dir: data'"),
     Job("serve-package-dir", SERVE, "data; settings 'data-dir: other'", troubles="path mode",
-        variables={"COPSE_DEFAULT_DATA_DIR": "data"}, warning=r"datadir\.unreadable",
-        spared="data is root's"),  # the image's empty /data looks the same to another user
+        variables={"COPSE_DEFAULT_DATA_DIR": "data"}, warning=r"datadir\.unreadable"),
     Job("serve-auto-tls", AUTO_TLS, f"settings 'data-dir: data'; fill copse {AUTO_TLS} --snapshot-count 20", files("data/**/*.pem"),
         troubles="path mode", warning=r"tls\.self_signed_unreadable.*Permission denied"),
     Job("serve-refuses-etcd", SERVE, "etcd_data", files("etcd/member/*/*"), needs=("etcd",), fails=True),
