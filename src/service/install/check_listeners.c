@@ -118,7 +118,7 @@ int install_check_listeners(struct install *in)
     if (in->absent.len > 0)
         fprintf(stderr,
                 "Warning: " LACKS_ADDRESSES "\n%sUnless the addresses come up before it starts, "
-                                            "correct them " WHERE_LISTENERS_ARE_SET "\n",
+                "correct them " WHERE_LISTENERS_ARE_SET "\n",
                 buf_cstr(&in->absent));
     return 0;
 }
