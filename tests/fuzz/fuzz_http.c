@@ -358,7 +358,7 @@ static void scene_begin(struct scene *s)
     *s = (struct scene){.listen_fd = -1};
     for (unsigned i = 0; i <= CLIENTS; i++)
         s->clients[i].fd = -1;
-    CP_ASSERT(listen_open(&(struct listen_at){"127.0.0.1", "0", "listen-client-urls", false},
+    CP_ASSERT(listen_open(&(struct listen_at){"127.0.0.1", "0", .flag = "listen-client-urls"},
                           &s->listen_fd, 1, &e) == 1);
     CP_ASSERT(getsockname(s->listen_fd, (struct sockaddr *)&s->at, &len) == 0);
     http_engine_init(&s->engine);

@@ -179,7 +179,7 @@ static void start(size_t head_bytes)
 
     f = (struct fixture){.mail.kind = 1, .pause.kind = 2};
     ck_assert_msg(
-        listen_open(&(struct listen_at){"127.0.0.1", "0", "test", false}, &f.listen_fd, 1, &e) == 1,
+        listen_open(&(struct listen_at){"127.0.0.1", "0", .flag = "test"}, &f.listen_fd, 1, &e) == 1,
         "%s", e.text);
     ck_assert_int_eq(getsockname(f.listen_fd, (struct sockaddr *)&at, &len), 0);
     f.port = at.sin_port;

@@ -91,7 +91,7 @@ static void start(bool tls)
     atomic_store(&f.mono_ns, 1000 * (uint64_t)NS_PER_S);
     f.tls = tls ? own_tls(false) : NULL;
     ck_assert_int_eq(
-        listen_open(&(struct listen_at){"127.0.0.1", "0", "test", false}, &f.listen_fd, 1, &e), 1);
+        listen_open(&(struct listen_at){"127.0.0.1", "0", .flag = "test"}, &f.listen_fd, 1, &e), 1);
     ck_assert_int_eq(getsockname(f.listen_fd, (struct sockaddr *)&f.at, &len), 0);
 
     struct httpd_conf conf = {.service = &service,

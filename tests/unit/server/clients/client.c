@@ -43,7 +43,7 @@ void bench_start(unsigned workers, unsigned connections_max)
     struct sockaddr_in at;
     socklen_t len = sizeof(at);
 
-    ck_assert_msg(listen_open(&(struct listen_at){"127.0.0.1", "0", "listen-client-urls", false},
+    ck_assert_msg(listen_open(&(struct listen_at){"127.0.0.1", "0", .flag = "listen-client-urls"},
                               &b.listen_fd, 1, &e) == 1,
                   "%s", e.text);
     ck_assert_int_eq(getsockname(b.listen_fd, (struct sockaddr *)&at, &len), 0);

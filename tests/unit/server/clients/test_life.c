@@ -24,7 +24,7 @@ TEST(port_in_use_says_what_to_do)
 
     bench_up();
     ck_assert_int_lt(
-        listen_open(&(struct listen_at){"127.0.0.1", b.port, "listen-client-urls", false}, &fd, 1,
+        listen_open(&(struct listen_at){"127.0.0.1", b.port, .flag = "listen-client-urls"}, &fd, 1,
                     &e),
         0);
     snprintf(want, sizeof(want),
@@ -33,12 +33,12 @@ TEST(port_in_use_says_what_to_do)
              b.port);
     ck_assert_str_eq(e.text, want);
     ck_assert_int_lt(
-        listen_open(&(struct listen_at){"203.0.113.1", "0", "listen-client-urls", false}, &fd, 1,
+        listen_open(&(struct listen_at){"203.0.113.1", "0", .flag = "listen-client-urls"}, &fd, 1,
                     &e),
         0);
     ck_assert_ptr_nonnull(strstr(e.text, "this machine does not have the address"));
     ck_assert_int_lt(
-        listen_open(&(struct listen_at){"127.0.0.1", "not a port", "listen-client-urls", false},
+        listen_open(&(struct listen_at){"127.0.0.1", "not a port", .flag = "listen-client-urls"},
                     &fd, 1, &e),
         0);
     ck_assert_ptr_nonnull(strstr(e.text, "listen on 127.0.0.1:not a port: "));
@@ -49,7 +49,7 @@ TEST(several_addresses_share_a_port)
 {
     struct err e = {0};
     int fds[4];
-    int n = listen_open(&(struct listen_at){"", "0", "listen-client-urls", false}, fds, 4, &e);
+    int n = listen_open(&(struct listen_at){"", "0", .flag = "listen-client-urls"}, fds, 4, &e);
 
     ck_assert_msg(n >= 1, "%s", e.text);
     while (n > 0)
