@@ -645,8 +645,7 @@ def test_import_needs_no_list_of_leases():
     for status in 200, 401, 403, 404, 502:
         with Pages({"/v2/keys/x": tree, "/v2/leases": (status, "<html>")}, changes=1) as gateway:
             out, messages = client(gateway.url, "import", text='{"key":"/x","value":"2","ttl":900}')
-            assert counts(out)["written"] == 1
-            assert messages == "" if status // 100 == 4 else messages.startswith("Warning: /v2/leases cannot be read")
+            assert (counts(out)["written"], messages) == (1, "")
 
 
 def test_slow_listings_are_waited_for():
