@@ -334,7 +334,8 @@ def undo_addition(site, steps):
     else:
         new = site.new_member()
         if site.kind == "init":
-            sh("copse init prod --add %s=%s" % (new.name, new.host))
-        sh("copse member add %s %s" % (new.name, new.peer_url))
+            Printed(site, "prod --add %s=%s" % (new.name, new.host)).type(through="copse member add")
+        else:
+            sh("copse member add %s %s" % (new.name, new.peer_url))
     member_id = re.search(r"^(\w+).*peerURLs=" + re.escape(new.peer_url), sh("copse member list"), re.M)[1]
     remove(site, steps, new, member_id)
