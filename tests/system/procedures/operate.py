@@ -331,11 +331,12 @@ def undo_addition(site, steps):
         with Steps(site, "add-member") as addition:
             (new,) = add(site, addition)
         site.members.remove(new)
+    elif site.kind == "init":
+        new = prepare_new_member(site)
+        site.members.remove(new)
+        Printed(site, "prod --add %s=%s" % (new.name, new.host)).type(through="copse member add")
     else:
         new = site.new_member()
-        if site.kind == "init":
-            Printed(site, "prod --add %s=%s" % (new.name, new.host)).type(through="copse member add")
-        else:
-            sh("copse member add %s %s" % (new.name, new.peer_url))
+        sh("copse member add %s %s" % (new.name, new.peer_url))
     member_id = re.search(r"^(\w+).*peerURLs=" + re.escape(new.peer_url), sh("copse member list"), re.M)[1]
     remove(site, steps, new, member_id)
