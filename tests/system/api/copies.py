@@ -405,6 +405,13 @@ def test_live_leases_are_not_overwritten():
         assert m.get("/app/lock") == "permanent"
 
 
+def test_a_directory_with_a_lease_in_it_gets_its_ttl():
+    with Member() as m:
+        take_lease(m, "/app/lock")
+        client(m, "import", text='{"key":"/app","dir":true,"ttl":900}')
+        assert "ttl" in m.node("/app") and m.get("/app/lock") == "holder"
+
+
 def test_live_leases_are_not_deleted():
     mark = '{"exported":"/app"}\n'
     with Member() as m:

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 static int looks_left; /* the look that brings this to 0 fails */
@@ -121,6 +122,34 @@ TEST(a_host_without_data_has_nothing_to_move, .times = 2)
     host_end(&h);
 }
 
+TEST(a_log_in_the_data_directory_moves_with_it, .times = 2)
+{
+    struct host h = host_begin();
+    struct err e;
+    bool has_moved = true;
+
+    ck_assert(old_data_set_aside(h.data, NULL, &has_moved, &e) == 0 && !has_moved);
+    ck_assert(mkdir("data/member", 0700) == 0 && mkdir("data/member/wal", 0700) == 0);
+    touch("data/member/wal/1.wal");
+    /* It may be there although the settings name another directory. */
+    ck_assert(old_data_set_aside(h.data, _i == 0 ? NULL : h.wal, &has_moved, &e) == 0 && has_moved);
+    ck_assert_uint_eq(count("data/old-*/member/wal/1.wal"), 1);
+    host_end(&h);
+}
+
+TEST(old_data_without_its_link_gets_one)
+{
+    struct host h = host_begin();
+    struct err e;
+    bool has_moved = false;
+
+    ck_assert_int_eq(mkdir("data/member", 0700), 0);
+    touch("wal/1.wal");
+    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, &e), 0);
+    ck_assert_uint_eq(count("data/old-*/member/wal/1.wal"), 1);
+    host_end(&h);
+}
+
 TEST(a_move_replaces_no_file_that_it_cannot_examine)
 {
     struct host h = host_begin();
@@ -132,5 +161,63 @@ TEST(a_move_replaces_no_file_that_it_cannot_examine)
     ck_assert_int_eq(old_data_move("data/a", "data/b", &e), -ESTALE);
     ck_assert_int_eq(old_data_move("data/a", "data/b", &e), -EEXIST);
     ck_assert_uint_eq(count("data/?"), 2);
+    host_end(&h);
+}
+
+#define TAKEN_S 100
+
+TEST(old_data_shares_no_directory_with_earlier_data, .times = 3)
+{
+    static const struct {
+        const char *dir, *suffix;
+    } places[] = {{"data", ""}, {"data", ".part"}, {"wal", "-wal"}};
+    struct host h = host_begin();
+    struct err e;
+    bool has_moved = false;
+
+    for (time_t first = time(NULL), at = first; at < first + TAKEN_S; at++) {
+        char stamp[32];
+        struct tm utc;
+
+        strftime(stamp, sizeof(stamp), "%Y%m%d-%H%M%S", gmtime_r(&at, &utc));
+
+        char *place = mem_printf("%s/old-%s%s", places[_i].dir, stamp, places[_i].suffix);
+        char *content = mem_printf("%s/earlier", place);
+
+        ck_assert(mkdir(place, 0700) == 0 && mkdir(content, 0700) == 0);
+        mem_free(content);
+        mem_free(place);
+    }
+    ck_assert_int_eq(mkdir("data/member", 0700), 0);
+    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, &e), 0);
+    ck_assert_uint_eq(count("*/old-*"), TAKEN_S + 2);
+    host_end(&h);
+}
+
+TEST(a_member_behind_a_link_is_refused)
+{
+    struct host h = host_begin();
+    struct err e;
+
+    ck_assert_int_eq(symlink(h.wal, "data/member"), 0);
+    ck_assert_int_eq(old_data_check(h.data, NULL, &e), ERR_FOREIGN);
+    ck_assert(unlink("data/member") == 0 && mkdir("data/member", 0700) == 0);
+    ck_assert_int_eq(old_data_check(h.data, NULL, &e), 0);
+    host_end(&h);
+}
+
+TEST(a_log_behind_a_link_must_be_in_the_settings)
+{
+    struct host h = host_begin();
+    struct err e;
+
+    ck_assert(mkdir("data/member", 0700) == 0 && mkdir("data/member/wal", 0700) == 0);
+    ck_assert_int_eq(old_data_check(h.data, NULL, &e), 0);
+    ck_assert(rmdir("data/member/wal") == 0 && symlink(h.wal, "data/member/wal") == 0);
+    ck_assert_int_eq(old_data_check(h.data, h.wal, &e), 0);
+    ck_assert_int_eq(old_data_check(h.data, NULL, &e), ERR_FOREIGN);
+    ck_assert_int_eq(old_data_check(h.data, h.top, &e), ERR_FOREIGN);
+    ck_assert_int_eq(rmdir("wal"), 0); /* a lost disk has no log to leave behind */
+    ck_assert_int_eq(old_data_check(h.data, NULL, &e), 0);
     host_end(&h);
 }

@@ -207,3 +207,34 @@ TEST(locked_for_others)
     ck_assert_int_eq(datadir_open(&b, "o", &e), 0);
     datadir_close(&b);
 }
+
+TEST(a_link_that_was_made_by_hand_may_lead_to_an_empty_directory)
+{
+    make("mkdir -p d/member x && ln -s ../../x d/member/wal");
+    settled("");
+}
+
+TEST(only_a_log_without_a_rival_is_advised_to_move)
+{
+    struct err e = {0};
+    make("mkdir -p d/member/wal && touch d/member/wal/" SEGMENT);
+    ck_assert_int_eq(waldir_try("d", "x", &e), ERR_USAGE);
+    ck_assert_msg(strstr(e.text, "make that directory") != NULL, "%s", e.text);
+    ck_assert_int_eq(access("x", F_OK), -1);
+    refused("x", ERR_USAGE, "to move it, mv ");
+    make("touch x/" SEGMENT);
+    refused("x", ERR_USAGE, "there are two write-ahead logs");
+}
+
+TEST(snapshots_need_a_log_in_one_of_both_places)
+{
+    make("mkdir -p d/member/snap");
+    ck_assert_int_eq(waldir_check_not_lost("d", "x", &(struct err){0}), 0);
+    make("touch d/member/snap/0000000000000001-0000000000000005.jsonl");
+    ck_assert_int_eq(waldir_check_not_lost("d", "", &(struct err){0}), ERR_CORRUPT);
+    ck_assert_int_eq(waldir_check_not_lost("d", "x", &(struct err){0}), ERR_CORRUPT);
+    make("mkdir x && touch x/" SEGMENT);
+    ck_assert_int_eq(waldir_check_not_lost("d", "x", &(struct err){0}), 0);
+    make("mv x d/member/wal");
+    ck_assert_int_eq(waldir_check_not_lost("d", "x", &(struct err){0}), 0);
+}
