@@ -37,6 +37,7 @@ def test_a_new_wal_dir_passes_once_the_log_is_moved(site):
     host, setting = site.server(), "WAL_DIR=/var/lib/copse/fast"
     assert show(host, "WAL_DIR=/var/lib/copse/member/wal") == (0, "")  # while the server holds its ports
     fails(host, setting, "make that directory")
+    assert show(host, setting, "LISTEN_METRICS_URLS=http://10.0.1.9:2381")[0] == 1  # what only causes a warning excuses nothing
     host.must("systemctl stop copse && mkdir /var/lib/copse/fast")
     host.must(re.search("to move it, (mv .*)", fails(host, setting, "not in --wal-dir"))[1])
     assert show(host, setting) == (0, "") and not (host.data / "member/wal").exists()

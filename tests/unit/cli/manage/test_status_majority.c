@@ -107,6 +107,18 @@ TEST(a_member_is_named_by_its_name_or_its_id, .times = 3)
     status_result_fini(&r);
 }
 
+TEST(a_member_that_has_not_responded_misses_what_a_healthy_sender_misses)
+{
+    struct network n = {.size = 3, .fails[0][2] = true, .symptom = CALLER_REPORTS_ADDRESS};
+    struct status_result r = ask(&n, 1);
+    json_t *sender = json_array_get(json_object_get(r.status, "members"), 0);
+
+    ck_assert(!status_without(&r, ids[0]).is_majority);
+    ck_assert_int_eq(json_object_set_new(sender, "state", json_string("failing")), 0);
+    ck_assert(status_without(&r, ids[0]).is_majority);
+    status_result_fini(&r);
+}
+
 static void check_verdict(struct network n, const char *expected)
 {
     struct status_result r = ask(&n, n.size);
