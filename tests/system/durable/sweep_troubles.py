@@ -91,7 +91,7 @@ def each_path(bench):
 
 def each_allocation(bench):
     """One allocation fails."""
-    if subprocess.run(["ldd", bench.top / "bin/copse"], capture_output=True, check=False).returncode != 0:
+    if b"libc.so" not in subprocess.run(["ldd", bench.top / "bin/copse"], capture_output=True, check=False).stdout:
         print(f"skipped: the allocations of {bench.job.name}: the program is static")
         return
     with fail_at_step.compiled("fail_allocation") as built:
