@@ -61,5 +61,3 @@ int64_t timers_next(const struct timers *t);
 /* See store_count_due. */
 struct store_due timers_count_due(const struct timers *t, int64_t cutoff_ns, uint32_t most);
 uint64_t timers_bytes(const struct timers *t);
-/* Tests: asserts the order of the heap and the ties between its entries and the records. */
-void timers_check(const struct timers *t);

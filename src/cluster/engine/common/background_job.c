@@ -35,13 +35,6 @@ int job_start(struct job_runner *r, struct job *j)
     return 0;
 }
 
-static void run_waiting(struct job **place)
-{
-    struct job *j = *place;
-    *place = j->next;
-    run(j);
-}
-
 void job_join(struct job *j)
 {
     if (!j->runner->stepped) {
@@ -51,14 +44,8 @@ void job_join(struct job *j)
     struct job **place = &j->runner->waiting;
     while (*place != NULL && *place != j)
         place = &(*place)->next;
-    if (*place != NULL)
-        run_waiting(place);
-}
-
-bool job_step(struct job_runner *r)
-{
-    if (r->waiting == NULL)
-        return false;
-    run_waiting(&r->waiting);
-    return true;
+    if (*place != NULL) {
+        *place = j->next;
+        run(j);
+    }
 }

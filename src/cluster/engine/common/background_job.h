@@ -27,5 +27,3 @@ int job_start(struct job_runner *r, struct job *j) CP_MUST_CHECK;
 /* Waits until run() has returned; the mail may still be in the box. To be called once for each that
  * was started. */
 void job_join(struct job *j);
-/* Stepped: runs the oldest one that waits. False: none does. */
-bool job_step(struct job_runner *r);

@@ -63,6 +63,6 @@ struct engine_conf {
     void (*keep_founding)(void *ctx, uint64_t id);
     void *ctx;
     /* No threads, for simulation: whoever started it calls engine_step, and wal_step,
-     * wal_spare_step and job_step for those beside it. */
+     * wal_spare_step and job_join for those beside it. */
     bool stepped;
 };

@@ -2,6 +2,7 @@
  * says.
  */
 #include "engine_rig.h"
+#include "job_step.h"
 
 #include "base/log.h"
 #include "base/mem.h"

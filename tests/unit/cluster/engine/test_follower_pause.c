@@ -1,6 +1,7 @@
 /* memory_use: when a follower leaves out large entries, and that it takes them once its disk is
  * done. The test plays the leader. */
 #include "engine_rig.h"
+#include "job_step.h"
 
 #include "base/mem.h"
 #include "base/memory.h"
