@@ -5,6 +5,7 @@
   COPSE=src/copse released_data.py [NAME ...]
 
 released/COMMIT.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
+tools/record-data writes such an archive. One that it writes with this program is opened too, which tests the tool.
 The cluster runs at the addresses that its members know, in a network of its own; skipped where none can be made.
 """
 import copy
@@ -134,7 +135,9 @@ def main():
         if not own_network(scratch):
             tests[tests.index(test_three)] = three
         status = 0
-        for archive in sorted(glob.glob(os.path.join(HERE, "released", "*.tar.xz"))):
+        ours = os.path.join(tempfile.mkdtemp(dir=scratch), "ours.tar.xz")
+        subprocess.run([os.path.join(HERE, "../../../tools/record-data"), os.environ["COPSE"], ours], check=True)
+        for archive in [*sorted(glob.glob(os.path.join(HERE, "released", "*.tar.xz"))), ours]:
             top = os.path.join(scratch, os.path.basename(archive))
             os.mkdir(top)
             subprocess.run(["tar", "-xJf", archive, "-C", top], check=True)
