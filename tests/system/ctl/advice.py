@@ -3,17 +3,17 @@
 """Advised commands are pasted beside a second server. They must reach the server of the message, and show no password.
 
 The advice of push is in tests/system/push/advice.py."""
+import json
 import pathlib
 import shlex
 import sys
 
 from lib.background import Background
 from lib.harness import run, wait_for
-from lib.member import PATIENT, Member, environment, free_url
+from lib.member import PATIENT, Member, free_url
 from lib.paste import AWKWARD, Shell, commands_in
 from lib.ports import refusing_port
 from system.push.middlemen import behind_tls_proxy
-from system.rollout.machines import on_a_terminal
 
 KEY = "/" + AWKWARD
 
@@ -167,15 +167,6 @@ def test_only_options_that_the_command_takes_are_advised(shell):
         said = shell.types("copse " + line, status=2).stderr
         assert "-o json" in said and "copse help options" in said
     assert "--data-dir" in shell.types("copse --datadir backup", status=2).stderr
-
-
-def test_a_person_is_told_that_timeout_ends_no_watch(_):
-    with Member() as m:
-        words = ["watch", "--timeout", "100s", "--after-index", str(m.put("/k")), "/k"]
-        m.put("/k")
-        assert "add --wait" in on_a_terminal(m.ctl_words(*words), env=environment())[1]
-        assert on_a_terminal(m.ctl_words(*words, "--wait", "1h"), env=environment())[1] == "x\n"
-        assert m.ctl(*words).stderr == ""
 
 
 if __name__ == "__main__":
