@@ -169,5 +169,17 @@ def test_only_options_that_the_command_takes_are_advised(shell):
     assert "--data-dir" in shell.types("copse --datadir backup", status=2).stderr
 
 
+def test_a_typed_server_beats_our_variables(shell):
+    """Each line would otherwise write to the other server, or ask the DNS for an invalid name."""
+    with Member() as m:
+        for variable in "ENDPOINTS=$other", "ENDPOINT=$other", "PEERS=$other", "DISCOVERY_SRV=..", "ENDPOINTS=$other ETCDCTL_ENDPOINTS=$other":
+            for option in "--endpoints", "--endpoint", "--peers", "-C":
+                shell.types("other=$COPSE_ENDPOINTS; unset COPSE_ENDPOINTS; COPSE_%s copse %s %s %s incr /count" %
+                            (variable, shlex.join(PATIENT), option, m.url))
+        assert m.get("/count") == "20"
+        for start in "COPSE_ENDPOINTS= ETCDCTL_ENDPOINTS=%s copse", "COPSE_ENDPOINTS=%s etcdctl":
+            assert shell.types(start % m.url + " %s -C %s get /count" % (shlex.join(PATIENT), shell.other.url)).stdout == "20\n"
+
+
 if __name__ == "__main__":
     sys.exit(run(jobs=2, each=Shell))
