@@ -157,6 +157,23 @@ bool options_variable(const struct option_def *d, enum option_source source,
     return false;
 }
 
+/* Whether a flag has given the setting of D under another name. The two names of a CA file are not
+ * listed: the old one also demands client certificates, so a conflict between them is refused. */
+static bool is_typed_otherwise(const struct options *o, const struct option_def *d)
+{
+    static const struct {
+        const char *name, *other;
+    } names[] = {
+        {"debug", "log-level"},
+        {"log-output", "log-outputs"},
+        {"log-outputs", "log-output"},
+    };
+    for (size_t i = 0; i < CP_COUNT(names); i++)
+        if (strcmp(d->flag, names[i].name) == 0)
+            return o->from[options_find(span_of(names[i].other)) - options_table] == FROM_FLAG;
+    return false;
+}
+
 /* An empty variable counts as unset. But an empty COPSE_X removes the package's value: whoever has
  * cleared COPSE_DATA_DIR in an older image has the data in NAME.copse. */
 static int read_variable(struct options *o, const struct option_def *d, enum option_source source,
@@ -164,6 +181,8 @@ static int read_variable(struct options *o, const struct option_def *d, enum opt
 {
     char name[OPTIONS_VARIABLE_BYTES];
     if (source == FROM_PACKAGE && options_variable(d, FROM_ENV, name) && getenv(name) != NULL)
+        return 0;
+    if (source == FROM_ENV && voice_get() == VOICE_PLAIN && is_typed_otherwise(o, d))
         return 0;
     const char *value = options_variable(d, source, name) ? env_text(name) : "";
     return value[0] != '\0' ? options_set(o, d, value, source, name, e) : 0;
