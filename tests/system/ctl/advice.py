@@ -169,6 +169,15 @@ def test_only_options_that_the_command_takes_are_advised(shell):
     assert "--data-dir" in shell.types("copse --datadir backup", status=2).stderr
 
 
+def test_a_refused_slip_advises_a_refresh(shell):
+    with Member() as m:
+        for words in ["updatedir", KEY], ["set", KEY, "--refresh"]:
+            m.ctl("set", KEY, "old")
+            shell.pastes(m.ctl(*words, "--ttl", "15m", status=1).stderr)
+            node = json.loads(m.ctl("-o", "json", "get", KEY).stdout)["node"]
+            assert node["value"] == "old" and node["ttl"] > 0
+
+
 def test_a_typed_server_beats_our_variables(shell):
     """Each line would otherwise write to the other server, or ask the DNS for an invalid name."""
     with Member() as m:

@@ -12,7 +12,7 @@ from system.ctl.mock_member import ID, MockMember
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 UNCERTAIN = "the change may have been made: look before you repeat it"
 CHANGES = [
-    "set /k v", "mk /k v", "mk --in-order /k v", "update /k v", "mkdir /k", "setdir /k", "updatedir /k", "rm /k", "rmdir /k",
+    "set /k v", "mk /k v", "mk --in-order /k v", "update /k v", "mkdir /k", "setdir /k", "updatedir /new", "rm /k", "rmdir /k",
     "member add m http://127.0.0.1:1", "member update %s http://127.0.0.1:1" % ID, "member remove %s" % ID,
     "user add u:p", "user passwd u", "user remove u", "user grant u --roles r", "user revoke u --roles r",
     "role add new", "role remove r", "role grant r --path /k --read", "role revoke r --path /k --read",
