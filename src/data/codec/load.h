@@ -38,9 +38,9 @@ int load_finish(struct load *l, struct load_result *out, struct err *e) CP_MUST_
 int load_finish_check(struct load *l, struct err *e) CP_MUST_CHECK;
 /* The head as far as it has been read, without references; NULL before the first line. */
 const struct dump_head *load_head(const struct load *l);
-/* Reads the index from the first LOAD_PEEK_BYTES of a snapshot, also of one in a later format.
- * Returns false if they are not the start of a snapshot. */
+/* Reads the cluster and the index from the first LOAD_PEEK_BYTES of a snapshot, also of one in a
+ * later format. Returns false if they are not the start of a snapshot. */
 #define LOAD_PEEK_BYTES 128
-bool load_peek_index(struct span start, uint64_t *index);
+bool load_peek_origin(struct span start, uint64_t *cluster_id, uint64_t *index);
 /* Appends the last line as it would have to come next. For tests. */
 void load_seal(const struct load *l, struct buf *out);
