@@ -191,6 +191,11 @@ class Member(Client):
             return next(int(line.split()[1]) for line in f if line.startswith(field))
 
 
+class NamedEtcd(Member):
+    """Our server under the name etcd, where it accepts the slips that etcd accepts."""
+    command = ["etcd"]
+
+
 class Etcd(Member):
     """The real etcd. Its program is None where it is not installed."""
     program = shutil.which("etcd")

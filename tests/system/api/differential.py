@@ -7,7 +7,7 @@
 Both servers are started on free loopback ports with temporary data directories. Watches run beside the requests; what
 each has delivered is compared whenever the generator says "collect". Differences on purpose (doc/from-etcd.md) are not
 generated: streams from a past index, and past events whose match etcd decides by string prefix or in spite of a hidden
-name. Standard library only. Ends with "N passed, N failed", one a seed.
+name. copse runs under the name etcd, where it refuses no slip. Standard library only. Ends with "N passed, N failed", one a seed.
 """
 import argparse
 import json
@@ -24,7 +24,7 @@ from urllib.parse import quote, urlencode
 
 from lib.client import Client, ERRORS
 from lib.harness import PATIENCE_S, Skipped
-from lib.member import Etcd, Member
+from lib.member import Etcd, NamedEtcd
 
 HEADERS = ("Content-Type", "X-Etcd-Index", "Allow", "Location")
 NAMES = ["a", "b", "c", "dd", "d", "_h", "x y", "é", "1", "%2e"]
@@ -386,7 +386,7 @@ def main():
         raise Skipped("the contract is that of etcd 3.4, this is another")
     first, _, last = a.seeds.partition("-")
     ok, bad = 0, 0
-    with Member(program=a.copse) as ours, Etcd(program=a.etcd) as theirs:
+    with NamedEtcd(program=a.copse) as ours, Etcd(program=a.etcd) as theirs:
         pair = Pair([Client(s.url, keep=True) for s in (ours, theirs)])
         for seed in range(int(first), int(last or first) + 1):
             if run_seed(pair, seed, a.requests):

@@ -26,7 +26,7 @@ from lib import harness
 from lib.cluster import FAST, Cluster
 from lib.harness import Skipped, wait_for
 from lib.loop import Loop, looping
-from lib.member import Etcd, Member, Proxy, copse
+from lib.member import Etcd, Member, NamedEtcd, Proxy, copse
 from lib.plain_program import plain_program
 from lib.ports import free_port, listens, refusing_port
 from system.cluster.discovery_tokens import Seeker, ask, new_token, registered
@@ -38,7 +38,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 RECORDED = os.path.join(HERE, "proxy.jsonl")
 LOG_SELDOM_S = 10  # as in src/base/log.h
 MEMORY_WAIT_S = 7  # as in src/base/proto/limits.h
-KINDS = ["head", "methods", "form", "multipart", "chunked", "expect-100", "big-value", "post", "watch-two", "stream"]
+KINDS = ["head", "methods", "form", "chunked", "expect-100", "big-value", "post", "watch-two", "stream"]
 
 
 # ---- what members answer, and how it gets through
@@ -50,6 +50,12 @@ def test_requests_of_each_kind():
         g.start()
         p = proxy_of(g)
         replay(p.url, *(w for c in KINDS for w in ("--case", c)))
+
+
+def test_slips_reach_a_member_named_etcd():
+    with Cluster(1, member=NamedEtcd) as g:
+        g.start()
+        replay(proxy_of(g).url, "--slips")
 
 
 @contextlib.contextmanager
