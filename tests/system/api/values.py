@@ -201,7 +201,7 @@ def test_pages_while_others_write():
 def test_an_ignored_body_gets_a_warning():
     with Member() as server:
         for body in ({"port": 80}, '{"port":80}'):  # curl --json, and curl -d
-            server.put("/k", "old")
+            server.put("/k", "")  # over another value, the write would be refused
             response = server.ask("PUT", "/v2/keys/k", body)
             assert response.status == 200 and server.get("/k") == "" and "?raw" in response.headers["Warning"], response
         server.logs("request.body_ignored")
