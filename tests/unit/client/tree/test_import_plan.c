@@ -11,6 +11,10 @@
 
 #define FILE(key, value)  "{\"key\":\"" key "\",\"value\":\"" value "\"}\n"
 #define BRIEF(key, value) "{\"key\":\"" key "\",\"value\":\"" value "\",\"ttl\":60}\n"
+#define UNTIL(key, time)  "{\"key\":\"" key "\",\"value\":\"1\",\"expiration\":\"" time "\"}\n"
+#define SOON(key)         UNTIL(key, "2027-01-15T08:01:00Z")
+#define EXPIRED(key)      UNTIL(key, "2027-01-15T07:00:00Z")
+#define WAS_LEASED(key)   UNTIL(key, "1970-01-01T00:00:00Z")
 #define DIR(key)          "{\"key\":\"" key "\",\"dir\":true}\n"
 #define BRIEF_DIR(key)    "{\"key\":\"" key "\",\"dir\":true,\"ttl\":60}\n"
 #define OMITTED(key)      "{\"key\":\"" key "\",\"omitted\":true}\n"
@@ -21,6 +25,9 @@
 #define HAS_UNTIL(key, value, time)                                                                \
     "{\"key\":\"" key "\",\"value\":\"" value "\",\"expiration\":\"" time "\",\"modifiedIndex\":"  \
     "7}"
+#define HAS_TTL(key, value, ttl)                                                                   \
+    "{\"key\":\"" key "\",\"value\":\"" value "\",\"expiration\":\"2027-01-15T08:15:00Z\","        \
+    "\"ttl\":" #ttl ",\"modifiedIndex\":7}"
 #define HAS_DIR(key, nodes) "{\"key\":\"" key "\",\"dir\":true,\"nodes\":[" nodes "]}"
 #define HAS_BRIEF_DIR(key, nodes)                                                                  \
     "{\"key\":\"" key "\",\"dir\":true,\"expiration\":\"2027-01-15T08:09:00Z\",\"nodes\":[" nodes  \
@@ -41,6 +48,23 @@ static const struct {
     {FILE("/a", "1"), ROOT(HAS_UNTIL("/a", "1", "2027-01-15T08:01:00Z")), false, "set /a"},
     {BRIEF_DIR("/d"), ROOT(HAS_DIR("/d", "")), false, "time /d"},
     {DIR("/d"), ROOT(HAS_DIR("/d", "")), false, ""},
+    /* a key that outlives its line stays as it is, if it soon ends by itself */
+    {SOON("/a"), ROOT(HAS_TTL("/a", "1", 900)), false, ""},
+    {SOON("/a"), ROOT(HAS_TTL("/a", "1", 901)), false, "refresh /a"},
+    {SOON("/a"), ROOT(HAS_TTL("/a", "2", 900)), false, "set /a"},
+    {BRIEF("/a", "1"), ROOT(HAS_TTL("/a", "1", 900)), false, "refresh /a"},
+    {UNTIL("/a", "2027-01-15T08:16:00Z"), ROOT(HAS_TTL("/a", "1", 900)), false, "refresh /a"},
+    {EXPIRED("/a") ALL("/"), ROOT(HAS_TTL("/a", "2", 900)), true, ""},
+    {EXPIRED("/a") ALL("/"), ROOT(HAS_TTL("/a", "1", 901)), true, "delete /a@7"},
+    {EXPIRED("/a") ALL("/"), ROOT(HAS("/a", "1")), true, "delete /a@7"},
+    {EXPIRED("/a") EXPIRED("/d/e/x") EXPIRED("/z") ALL("/"),
+     ROOT(HAS_DIR("/d", HAS_DIR("/d/b", "") "," HAS_DIR(
+                            "/d/e", HAS_TTL("/d/e/x", "1", 9) "," HAS_TTL("/d/e/y", "1", 9)))),
+     true, "delete /d/e/y@7|rmdir /d/b"},
+    /* a key of a past lease is not written, and not deleted if it may still be held */
+    {WAS_LEASED("/a") ALL("/"), "{}", true, ""},
+    {WAS_LEASED("/a") ALL("/"), ROOT(HAS("/a", "1")), true, ""},
+    {WAS_LEASED("/a") ALL("/"), ROOT(HAS("/a", "2")), true, "delete /a@7"},
     /* a directory before what is in it */
     {FILE("/d/e/x", "1") BRIEF_DIR("/d/e") BRIEF_DIR("/d"), "{}", false,
      "make /d|make /d/e|set /d/e/x"},
