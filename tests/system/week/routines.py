@@ -186,6 +186,9 @@ def back_up_and_restore(day):
             assert code == 0, "restore has ended with %d: %s" % (code, text)
             day.start_member(m)
         day.all_come_up(*day.all, wait_s=ELECTION_S)
+    if cluster_id() != old_id:  # the next backups would rightly keep these files, and warn
+        for name in "monday.jsonl", "before-upgrade.jsonl":
+            (day.site.dir / name).unlink(missing_ok=True)
     change = day.push()
     for name in MACHINES if pulls_stop else ():
         day.start_pull(name)
