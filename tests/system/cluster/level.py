@@ -15,6 +15,7 @@ from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import free_url
 from lib.released_program import released_program
+from system.cluster.lost_log import NEVER_LEADS
 from system.cluster.mixed_versions import replace, start_known
 
 NEW = os.environ.get("COPSE")
@@ -76,6 +77,30 @@ def test_a_member_comes_back_as_an_old_program(old):
         late.program = NEW
         g.start(late)
         assert increment(late) == (200, 2)
+
+
+def test_an_old_member_that_never_called_exits_until_it_is_upgraded(old):
+    with Cluster(3) as g:
+        a, b, late = g.all
+        g.start(a, b)
+        assert [increment(m) for m in (a, b)] == [(201, 1), (200, 2)]
+        late.program = old
+        late.launch(g.initial(), *g.flags)
+        assert late.ended() == 1
+        assert "written by a later version" in late.log(), late.log()[-2000:]
+        late.program = NEW
+        g.start(late)
+        assert increment(late) == (200, 3)
+
+
+def test_a_follower_refuses_for_a_member_that_only_the_leader_knows_to_be_old(old):
+    with Cluster(3) as g:
+        a, b, away = g.all
+        away.program = old
+        start_known(g)
+        assert away.stop() == 0 and b.stop() == 0
+        b.launch(g.initial(), *NEVER_LEADS).wait_healthy()
+        assert {increment(m) for m in (a, b)} == {(503, "m3")}
 
 
 def test_a_raw_upload_can_be_safe(old):
