@@ -136,6 +136,39 @@ def test_a_member_that_is_cut_off_holds_reads_and_is_asked_last():
         wait_for(lambda: order_of(proxy)[0] != sick.url, "a proxy without requests does not learn of it")
 
 
+def test_a_member_that_was_cut_off_is_ready_only_with_the_writes_that_it_missed():
+    with cluster() as (c, _):
+        leader = c.leader()
+        behind = c.all[c.all[0] is leader]
+        behind.proxy.cut()
+        for _ in range(40):
+            leader.insist("/large", "x" * 100_000)
+        leader.insist("/k", "new")
+        await_cause(behind, "cut_off")
+        behind.proxy.delay_s = 0.02
+        behind.proxy.heal()
+        wait_for(lambda: 200 in checks(behind), "it does not catch up")
+        assert behind.get("/k") == "new"
+
+
+def test_a_member_that_was_cut_off_is_ready_as_soon_as_it_leads():
+    """Its only follower needs long for the entries that it missed, so the leader can commit nothing yet."""
+    with cluster() as (c, behind):
+        stays, lost = c.all[:2]
+        behind.stop()
+        for _ in range(100):
+            stays.insist("/large", "x" * 100_000)
+        stays.insist("/k", "new")
+        lost.stop()
+        await_cause(stays, "cut_off")
+        applied = stays.ask("GET", "/v2/keys/k").headers["X-Raft-Index"]
+        behind.proxy.delay_s = 0.2
+        behind.launch(c.initial())
+        wait_for(lambda: stays.ask("GET", "/readyz").status == 200, "the leader is not ready")
+        assert stays.get("/k") == "new" and stays.ask("GET", "/v2/keys/k").headers["X-Raft-Index"] == applied
+        behind.kill()
+
+
 class Appender(Loop):
     """Appends numbers at a member, and repeats a write at another only if it was turned away."""
 

@@ -14,7 +14,7 @@ const struct ailment_row condition_table[] = {
      EFFECT_FAILS_LEADER_CHECK | EFFECT_UNHEALTHY | EFFECT_NO_QUORUM_READS | EFFECT_OUTAGE,
      "cut_off", NO_LEADER},
     {AILMENT_STARTING, EFFECT_FAILS_LEADER_CHECK | EFFECT_UNHEALTHY | EFFECT_SHOWS_STARTING,
-     "starting", "this member has not caught up since its start: can it call the leader?"},
+     "starting", "this member has not caught up with the cluster yet: can it call the leader?"},
     {AILMENT_NO_ACCOUNTS, EFFECT_FAILS_LEADER_CHECK | EFFECT_UNHEALTHY | EFFECT_SHOWS_STARTING,
      "no_accounts",
      "this member waits for the leader to turn accounts on; all members need --auth-root-hash"},

@@ -9,8 +9,9 @@
 
 static uint64_t last_term; /* of the follower's log */
 
-/* Sends the next write, from a leader that has committed AHEAD more entries after it. */
-static void send_write(uint64_t ahead)
+/* Sends the next write, which is of WRITE_TERM, from a leader of LEADER_TERM that has committed
+ * AHEAD more entries after it. */
+static void send_write_of(uint64_t write_term, uint64_t leader_term, uint64_t ahead)
 {
     struct engine *e = fx.engine;
     struct command write = {.kind = COMMAND_STORE, .op = fx_put("/k", "v")};
@@ -20,14 +21,20 @@ static void send_write(uint64_t ahead)
     m->append.prev_index = consensus_last_index(e->env.consensus);
     m->append.prev_term = last_term;
     m->append.commit = m->append.prev_index + 1 + ahead;
-    m->append.entries[0] =
-        (struct log_entry){.term = TERM, .type = ENTRY_COMMAND, .payload = command_encode(&write)};
-    m->term = last_term = TERM;
+    m->append.entries[0] = (struct log_entry){
+        .term = write_term, .type = ENTRY_COMMAND, .payload = command_encode(&write)};
+    m->term = leader_term;
+    last_term = write_term;
     f->message = m;
     engine_receive(e, f);
     do
         engine_step(e);
     while (wal_step(e->env.wal));
+}
+
+static void send_write(uint64_t ahead)
+{
+    send_write_of(TERM, TERM, ahead);
 }
 
 static uint64_t newest_index(void)
@@ -60,4 +67,12 @@ TEST(a_follower_becomes_current_although_the_leader_stays_ahead)
         ck_assert_int_eq(engine_is_current(fx.engine, newest_index()), writes >= 3);
         ck_assert_int_eq(engine_is_current(fx.engine, newest_index() - 1), writes >= 4);
     }
+}
+
+TEST(the_commit_index_of_a_new_leader_counts_only_with_an_entry_of_its_term)
+{
+    send_write_of(TERM, TERM + 1, 0);
+    ck_assert(!engine_is_current(fx.engine, newest_index()));
+    send_write_of(TERM + 1, TERM + 1, 0);
+    ck_assert(engine_is_current(fx.engine, newest_index()));
 }
