@@ -8,7 +8,7 @@ import sys
 import tempfile
 
 from lib.harness import wait_for
-from lib.member import Member
+from lib.member import Member, copse
 from lib.own_network import run_in_own_network
 
 
@@ -35,22 +35,45 @@ def test_http():
     assert not warns("http", "0.0.0.0", accounts=False)
 
 
+def server_at(host, *flags):
+    server = Member()
+    address = "%s:%d:%s" % (host, server.port, server.peer.rpartition(":")[2])
+    server.words = lambda *_: ["serve", "--data-dir", server.data, "--address", address, *flags]
+    return server
+
+
+def make_certificates(top):
+    subprocess.run([os.path.join(os.environ["TOP_SRCDIR"], "tools", "dev-certs"), top], capture_output=True, check=True,
+                   env=dict(os.environ, DEV_CERTS="peer=copse-peer"))
+
+
 def test_address_without_accounts():
     for host, is_open in ("db1.test", True), ("localhost", False), ("127.0.0.1", False):  # for db1.test, it listens on all addresses
-        server = Member()
-        address = "%s:%d:%s" % (host, server.port, server.peer.rpartition(":")[2])
-        server.words = lambda *_, s=server, a=address: ["serve", "--data-dir", s.data, "--address", a]
-        with server:
+        with server_at(host) as server:
             server.put("/a")
             if is_open:
                 server.logs("auth.disabled")
             assert server.stop() == 0 and ("auth.disabled" in server.log()) == is_open
 
 
+def test_a_certificate_protects_only_if_clients_need_one_too():
+    with tempfile.TemporaryDirectory() as top:
+        make_certificates(top)
+        files, ca = ["--cert-file", top + "/peer.pem", "--key-file", top + "/peer-key.pem"], top + "/ca.pem"
+        for host, flags, is_open in ("db1.test", [], True), ("db1.test", ["--trusted-ca-file", ca], False), ("localhost", [], False):
+            server = server_at(host, *files, *flags)
+            server.wait_healthy = lambda s=server: s.logs("server.serving")
+            with server:
+                write = "--no-sync", "--endpoints", "https://127.0.0.1:%d" % server.port, "--ca-file", ca, *files, "set", "/a", "1"
+                wait_for(lambda words=write: copse(*words)[0] == 0, "the server takes no write")
+                if is_open:
+                    server.logs("auth.disabled")
+                assert server.stop() == 0 and ("auth.disabled" in server.log()) == is_open
+
+
 def test_https():
     with tempfile.TemporaryDirectory() as top:
-        subprocess.run([os.path.join(os.environ["TOP_SRCDIR"], "tools", "dev-certs"), top], capture_output=True, check=True,
-                       env=dict(os.environ, DEV_CERTS="peer=copse-peer"))
+        make_certificates(top)
         files = "--peer-cert-file", top + "/peer.pem", "--peer-key-file", top + "/peer-key.pem"
         assert warns("https", "0.0.0.0", *files)
         assert not warns("https", "0.0.0.0", *files, "--peer-trusted-ca-file", top + "/ca.pem")
