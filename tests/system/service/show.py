@@ -49,6 +49,16 @@ def test_a_new_wal_dir_passes_once_the_log_is_moved(site):
     assert show(host) == (0, "")  # a repair follows
 
 
+def test_a_running_server_would_not_find_its_data(site):
+    host, setting = site.server(), "DATA_DIR=/var/lib/copse/elsewhere"
+    assert show(host) == (0, "")
+    status, said = show(host, setting)
+    assert status == 0 and "the server runs, but its data is not in /var/lib/copse/elsewhere" in said
+    assert show(host, setting, "PROXY=on", "JOIN=10.0.0.250") == (0, "")  # a proxy has no data
+    host.must("systemctl stop copse")
+    assert show(host, setting) == (0, "")
+
+
 def test_a_low_port_needs_a_capability_or_a_socket_unit(site):
     needs("setpriv")
     host = site.host()
