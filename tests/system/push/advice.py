@@ -152,6 +152,20 @@ def test_a_slash_after_a_directory_gets_no_warning():
         User(m, shell, REPO + ";" + YAML).follows("copse push d /d/; copse push app.yaml /app/", "copse get /d/a; copse get /app/port")
 
 
+def test_one_value_replaces_no_keys_if_a_slash_names_their_directory():
+    with Machine() as m:
+        (m.home / "a.conf").write_text("new")
+        m.store({"port": "80"})
+        error = m.ctl("push", "--delete", "a.conf", "/web/", status=1).stderr
+        assert "to store the file in it, push to /web/a.conf;" in error and "Warning" not in error and m.get("/web/port") == "80"
+        m.ctl("push", "--delete", "a.conf", "/web/a.conf")
+        assert (m.get("/web/a.conf"), m.get("/web/port")) == ("new", "80")
+        for tree, name, key in ({"port": "80"}, [], "/web"), ({}, [], "/web/"), ("old", [], "/web/"), ({"port": "80"}, ["etcdctl"], "/web/"):
+            m.replace(tree)
+            program, *words = m.ctl_words("push", "--delete", "a.conf", key)
+            assert on_a_terminal([program, *name, *words], cwd=m.home)[0] == 0 and m.get("/web") == "new"
+
+
 def test_an_edit_by_hand_is_undone_as_advised():
     with Machine() as m:
         index = m.store("one")
