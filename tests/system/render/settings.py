@@ -8,6 +8,7 @@ import signal
 import subprocess
 
 from lib.background import Background
+from lib import forks
 from lib.harness import wait_for
 from lib.member import PATIENT, environment
 from lib.probes import needs_host_names
@@ -93,6 +94,15 @@ def test_a_variable_in_an_optional_layer_gets_a_warning(r):
     r.store({"base/a": "1"})
     for key in "@/$HOSTNAME", "@/{host}":
         assert "variables are not expanded" in r.warnings("--layer", key, "--optional", key, "@/base")[0]
+
+
+def test_a_script_hears_of_a_host_that_is_not_replaced(r):
+    r.store({"base/a": "1", "there/{host}/a": "2"})
+    for key, warns in ("@/{host}", True), ("@/$HOSTNAME", False), ("@/lb1", False), ("@/there/{host}", False):
+        words = "pull", "--layer", key, "--optional", key, "@/base", "dest"
+        assert ("{host} works only in a settings file" in r.ctl(*words).stderr) == warns, key
+        program, *rest = r.member.ctl_words(*r.words(words))
+        assert forks.run([program, "etcdctl", *rest], cwd=str(r.home), env=r.env).stderr == ""
 
 
 def test_the_file_takes_what_the_servers_takes(r):
