@@ -99,6 +99,20 @@ def test_two_pulls_with_one_report_notice_it():
                 assert "two_writers" not in m.becomes("current")
 
 
+def test_an_imported_report_is_no_rival():
+    with Service() as m:
+        m.store("one")
+        with m.watch("--heartbeat", "200ms", *REPORT):
+            writer = m.becomes("current")["writer"]
+            backup = m.ctl("export", "/status").stdout
+        with m.watch("--heartbeat", "200ms", *REPORT) as pull:
+            wait_for(lambda: m.report()["writer"] != writer, "no report after the restart")
+            m.becomes("current")
+            m.ctl("import", input=backup)
+            report = wait_for(lambda: (now := m.report())["writer"] != writer and now, "the imported report stays")
+            assert report["state"] == "current" and "another running pull" not in pull.text()
+
+
 def test_state_that_cannot_be_written_is_named():
     with Service() as m:
         m.settle("good,")
