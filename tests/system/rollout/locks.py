@@ -126,5 +126,22 @@ def test_live_data_that_keep_changing_do_not_hold_up_rollout():
             assert rollout.ended() == 0, rollout.text()
 
 
+def test_a_lock_in_the_pushed_directory_is_named():
+    with Member() as m, Site(m) as site:
+        site.start("a", *HEALTH, "--lock", "/web/restart", key="/web/port")
+        site.settles()
+        error = site.push("81", *ONE, status=4)[-1]
+        assert "a makes such a write whenever it takes its lock /web/restart" in error and m.get("/web/port") == "80"
+    with Member() as m, Site(m) as site:
+        site.start("a", *HEALTH, "--lock", "/web-restart", key="/web/port")
+        site.settles()
+        site.hold("a")
+        push = site.start_push("81", *ONE)
+        wait_for(lambda: "81" in site.file("a", "loaded").read_text(), "it does not reload")
+        m.put("/web/other", "1")
+        site.release("a")
+        assert push.ended() == 4 and "another write has changed the keys during the trial; nothing" in push.text()
+
+
 if __name__ == "__main__":
     sys.exit(run(jobs=5))
