@@ -8,7 +8,8 @@ import sys
 
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
-from system.rollout.machines import HEALTH, RELOAD, RENDER, Site, waiting_rollout
+from system.pull.machine import content
+from system.rollout.machines import HEALTH, LOCK, RELOAD, RENDER, Site, waiting_rollout
 
 ONE = "--canary", "1"
 
@@ -90,6 +91,29 @@ def test_host_files_go_in_waves():
         site.settles()
         change = json.loads(push(a="bad", e="83").stdout)["change"]  # the file of a has the index before it
         assert "has failed on a" in site.ctl("rollout", "--change", str(change), "--wait", str(PATIENCE_S), status=6).stderr
+
+
+def test_canary_is_back_after_a_bad_first_push():
+    for own, *lock in [None], ["79\n"], [None, "--lock", LOCK]:
+        with Member() as m, Site(m) as site:
+            site.ctl("rm", "-r", "/web")
+            if own:
+                site.file("a", "dest").write_text(own)
+            site.start("a", *RENDER, *HEALTH, *lock, "--reload", "grep -qs bad dest || sleep 1")  # so that push sees it going back
+            wait_for(lambda site=site: site.report("a"), "no report")
+            said = "\n".join(site.push("bad", *ONE, "--wait", "1h", status=6))
+            assert "a is back" in said and "not back" not in said
+            assert content(site.file("a", "dest")) == (own and own.encode())
+
+
+def test_first_canary_that_cannot_go_back_is_named():
+    with Member() as m, Site(m) as site:
+        site.ctl("rm", "-r", "/web")
+        site.file("a", "dest").write_text("79\n")
+        site.start("a", *RENDER, *HEALTH, "--reload", "grep -q bad dest")
+        wait_for(lambda: site.report("a"), "no report")
+        assert "a is not back: " in "\n".join(site.push("bad", *ONE, "--wait", "1h", status=6))
+        site.shows("a", "failed")
 
 
 def test_canary_that_cannot_go_back_is_failed():
