@@ -182,7 +182,7 @@ static int read_variable(struct options *o, const struct option_def *d, enum opt
     char name[OPTIONS_VARIABLE_BYTES];
     if (source == FROM_PACKAGE && options_variable(d, FROM_ENV, name) && getenv(name) != NULL)
         return 0;
-    if (source == FROM_ENV && voice_get() == VOICE_PLAIN && is_typed_otherwise(o, d))
+    if (source == FROM_ENV && is_typed_otherwise(o, d))
         return 0;
     const char *value = options_variable(d, source, name) ? env_text(name) : "";
     return value[0] != '\0' ? options_set(o, d, value, source, name, e) : 0;

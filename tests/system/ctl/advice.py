@@ -186,8 +186,8 @@ def test_a_typed_server_beats_our_variables(shell):
                 shell.types("other=$COPSE_ENDPOINTS; unset COPSE_ENDPOINTS; COPSE_%s copse %s %s %s incr /count" %
                             (variable, shlex.join(PATIENT), option, m.url))
         assert m.get("/count") == "20"
-        for start in "COPSE_ENDPOINTS= ETCDCTL_ENDPOINTS=%s copse", "COPSE_ENDPOINTS=%s etcdctl":
-            assert shell.types(start % m.url + " %s -C %s get /count" % (shlex.join(PATIENT), shell.other.url)).stdout == "20\n"
+        for start, typed in [("etcdctl", m.url), ("COPSE_ENDPOINTS= ETCDCTL_ENDPOINTS=%s copse" % m.url, shell.other.url)]:
+            assert shell.types("%s %s -C %s get /count" % (start, shlex.join(PATIENT), typed)).stdout == "20\n"
 
 
 if __name__ == "__main__":
