@@ -54,6 +54,9 @@ def test_discovered_over_tls(scratch, names):
             if good:  # what the member publishes is held against the same name
                 got = run("--ca-file", authority, "--discovery-srv", "example.test", *options, "get", "/k")
                 assert (got.returncode, got.stdout) == (0, "v\n"), (name, options, got)
+            for typed, trusts in ([], "host"), (["--insecure-discovery=false"], "domain"):  # the option beats our variable
+                got = run("--no-sync", "--ca-file", authority, "-D", "example.test", *typed, "get", "/k", COPSE_INSECURE_DISCOVERY="1")
+                assert "ETCDCTL" in os.environ or (got.returncode == 0) == (name == trusts), (name, typed, got)
             got = run("--no-sync", "--ca-file", authority, "--endpoints", "https://m1.example.test.:%d" % server.port, "get", "/k")
             assert (got.returncode == 0) == (name == "host"), (name, got)
 
