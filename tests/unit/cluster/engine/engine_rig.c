@@ -134,7 +134,7 @@ bool fx_discard_frame(void *ctx CP_UNUSED, uint64_t to CP_UNUSED, struct frame *
 
 void fx_setup_clocked(void)
 {
-    static const struct wire wire = {.peers = fx_ignore_peers};
+    static const struct wire wire = {.peers = fx_ignore_peers, .send = fx_discard_frame};
     fx_setup_stepped(&wire);
     fx_stop();
     fx_fake = (struct fx_clock){0}; /* another test may have left a clock that was set */

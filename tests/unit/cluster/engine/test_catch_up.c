@@ -45,12 +45,7 @@ static uint64_t newest_index(void)
 /* The rig's member starts alone, so it is current at once, and has to forget that. */
 static void setup(void)
 {
-    static const struct wire wire = {.peers = fx_ignore_peers, .send = fx_discard_frame};
-
-    fx_setup_stepped(&wire);
-    fx_stop();
-    fx_fake = (struct fx_clock){0};
-    fx_start_on(&fx_fake_clock);
+    fx_setup_clocked();
     ck_assert(engine_is_current(fx.engine, newest_index()));
     last_term = consensus_term(fx.engine->env.consensus);
     send_write(0);

@@ -44,12 +44,7 @@ static void check_outcome(enum v2_code code)
 /* The member has led for long, and has just got a standby. */
 static void setup(void)
 {
-    static const struct wire wire = {.peers = fx_ignore_peers, .send = fx_discard_frame};
-
-    fx_setup_stepped(&wire);
-    fx_stop();
-    fx_fake = (struct fx_clock){0};
-    fx_start_on(&fx_fake_clock);
+    fx_setup_clocked();
     pass(0);
     pass(10000);
     add_member(STANDBY, "http://new:2380");
