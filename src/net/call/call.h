@@ -22,7 +22,7 @@
 /* Calls that run side by side. Must not move between call_multi_init and call_multi_fini. */
 struct call_multi {
     CURLM *curl;
-    struct list unstarted; /* calls that failed before libcurl had them */
+    struct list failed; /* calls that end without libcurl: see call_fail */
 };
 
 /* Must not move between call_init and call_fini. */
@@ -48,7 +48,7 @@ struct call {
     /* Private. */
     size_t body_bytes_max;
     CURLM *multi;
-    struct list unstarted;
+    struct list failed;
     bool waits_for_look_up; /* libcurl before 7.87 cannot end the call during a name look-up */
     struct curl_slist *headers, *resolve;
     char *host, *port; /* NULL for a numeric address */
@@ -65,6 +65,9 @@ bool call_uses_openssl(void);
  * longer body is cut at `body_bytes_max`, and the call fails with CURLE_WRITE_ERROR. */
 void call_init(struct call *c, const struct peer_trust *trust, const char *url, const char *path,
                size_t body_bytes_max);
+/* Sets an option whose text libcurl copies. If there is no memory for that, the call fails with
+ * CURLE_OUT_OF_MEMORY and sends nothing, because without the option it would be another request. */
+void call_set_text(struct call *c, CURLoption option, const char *text);
 /* Adds a header line, as CURLOPT_HTTPHEADER takes it. */
 void call_header(struct call *c, const char *fmt, ...) CP_PRINTF(2, 3);
 /* Ends the call if it is under way, and zeroes it. A zeroed one is fine. Not in its callbacks. */
@@ -79,6 +82,8 @@ int call_multi_init(struct call_multi *m, struct err *e) CP_MUST_CHECK;
 void call_multi_fini(struct call_multi *m);
 /* A call that cannot start has its `result` at once, and call_next_ended returns it. */
 void call_start(struct call *c, struct call_multi *m);
+/* Lets call_next_ended return the call with `result`. The callbacks of libcurl may use this. */
+void call_fail(struct call *c, struct call_multi *m, CURLcode result);
 /* Returns each call once after it has ended; NULL if there are no more. */
 struct call *call_next_ended(struct call_multi *m);
 

@@ -15,7 +15,7 @@ int http_calls_ask(void *ctx CP_UNUSED, const struct discovery_request *rq,
     call_init(&c, &trust, rq->url, rq->path, LIMIT_REGISTRY_BYTES);
     curl_easy_setopt(c.easy, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
     if (rq->form.len > 0) {
-        curl_easy_setopt(c.easy, CURLOPT_CUSTOMREQUEST, "PUT");
+        call_set_text(&c, CURLOPT_CUSTOMREQUEST, "PUT");
         curl_easy_setopt(c.easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)rq->form.len);
         curl_easy_setopt(c.easy, CURLOPT_POSTFIELDS, rq->form.ptr);
     }
