@@ -5,10 +5,38 @@
 #include "base/num.h"
 
 #include <endian.h>
+#include <pthread.h>
 #include <stdlib.h>
 
 /* The shared object of Debian hides this one; the archive has it. */
 int raft_version_number(void) __attribute__((weak));
+
+static void *heap_malloc(void *data CP_UNUSED, size_t bytes)
+{
+    return mem_alloc(bytes);
+}
+
+static void *heap_calloc(void *data CP_UNUSED, size_t count, size_t bytes)
+{
+    return mem_require(calloc(count, bytes));
+}
+
+static void *heap_realloc(void *data CP_UNUSED, void *old, size_t bytes)
+{
+    return mem_realloc(old, bytes);
+}
+
+/* Ends the process, as mem_alloc does, if the core gets no memory. Checking its results would be
+ * too late, because after such a failure it may free what it does not own. */
+static void set_heap(void)
+{
+    static struct raft_heap heap;
+    heap = *raft_heap_get();
+    heap.malloc = heap_malloc;
+    heap.calloc = heap_calloc;
+    heap.realloc = heap_realloc;
+    raft_heap_set(&heap);
+}
 
 /* Whether the library is of the line whose rules of ownership we follow: in the next one the
  * entries of an update are allocated, here they are those of the event. */
@@ -39,12 +67,14 @@ static bool ownership_as_expected(void)
 
 int consensus_check_library(struct err *e)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
     _Static_assert(RAFT_VERSION_NUMBER == 2201, "the guards are written for libraft 0.22.1");
     if (raft_version_number != NULL && raft_version_number() != RAFT_VERSION_NUMBER)
         return err_set(e, ERR_VERSION,
                        "libraft %d.%d.%d is not 0.22.1, the only one supported; install that one",
                        raft_version_number() / 10000, raft_version_number() / 100 % 100,
                        raft_version_number() % 100);
+    pthread_once(&once, set_heap);
     if (!ownership_as_expected())
         return err_set(e, ERR_VERSION,
                        "libraft does not behave as 0.22.1, the only one supported; install that "

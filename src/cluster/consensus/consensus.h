@@ -83,7 +83,8 @@ struct consensus_boot {
     size_t n_entries;
 };
 
-/* Refuses another version of the library than the one the guards were written for. */
+/* Refuses another version of the library than the one the guards were written for. Call it
+ * first, because it also gives the library its allocator. */
 int consensus_check_library(struct err *e) CP_MUST_CHECK;
 /* The only version that check lets pass. */
 const char *consensus_library_version(void);
