@@ -18,7 +18,8 @@ void linelog_free(struct linelog *l);
 /* LINE ends in a newline; dropped when LIMIT_LINELOG_BYTES wait. */
 void linelog_add(struct linelog *l, struct span line);
 /* The file was moved away: goes on in a new one of the same name. What was added before goes to the
- * one before, and what comes in the same moment may, too. */
+ * one before, and what comes in the same moment may, too. While the new file cannot be opened,
+ * lines go to the old one, and each write retries. */
 void linelog_reopen(struct linelog *l);
 /* Lines that were dropped since the start. */
 uint64_t linelog_dropped(const struct linelog *l);

@@ -127,16 +127,22 @@ int logs_start(struct logs *l, const struct options *o, struct err *e)
     return rv;
 }
 
-static void reopen_own(struct logs *l)
+/* A retry that fails is not logged again, unless a signal has asked for it. */
+static void reopen_own(struct logs *l, bool is_asked)
 {
     int fd = log_open_file(l->path);
+    bool was_stale = l->is_stale;
+    l->is_stale = fd < 0;
     if (fd < 0) {
-        log_error("log.not_reopened", LOG_S("file", l->path), LOG_S("reason", err_text(fd)));
+        if (is_asked || !was_stale)
+            log_error("log.not_reopened", LOG_S("file", l->path), LOG_S("reason", err_text(fd)));
         return;
     }
     /* In place: other threads may be about to write to the old number. */
     (void)dup3(fd, l->fd, O_CLOEXEC);
     close(fd);
+    if (was_stale)
+        log_info("log.written_again", LOG_S("log", "server"), LOG_S("file", l->path));
 }
 
 void logs_reopen(struct logs *l)
@@ -146,13 +152,13 @@ void logs_reopen(struct logs *l)
     if (l->audit != NULL)
         linelog_reopen(l->audit);
     if (l->fd >= 0)
-        reopen_own(l);
+        reopen_own(l, true);
 }
 
 void logs_rotate(struct logs *l)
 {
-    if (l->rotates && log_rotation_check(&l->rotation, l->path))
-        reopen_own(l);
+    if ((l->rotates && log_rotation_check(&l->rotation, l->path)) || l->is_stale)
+        reopen_own(l, false);
 }
 
 void logs_stop(struct logs *l)

@@ -9,6 +9,7 @@ struct logs {
     int fd;     /* of a file for the server's own log, or -1 */
     char *path; /* its name, owned */
     bool rotates;
+    bool is_stale; /* `fd` is still the old file, because the new one could not be opened */
     struct log_rotation rotation;
     struct linelog *access, *audit;
 };
@@ -20,6 +21,7 @@ char *logs_file(const struct options *o);
 int logs_start(struct logs *l, const struct options *o, struct err *e) CP_MUST_CHECK;
 /* The files were moved away. */
 void logs_reopen(struct logs *l);
-/* Begins a new file when the one of the server's own log has grown large. */
+/* Begins a new file when the one of the server's own log has grown large, or when the last
+ * attempt to begin one has failed. */
 void logs_rotate(struct logs *l);
 void logs_stop(struct logs *l);
