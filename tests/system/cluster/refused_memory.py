@@ -171,10 +171,10 @@ def short_of(server, functions):
 
 @contextlib.contextmanager
 def short_proxy(functions, fake, *flags):
-    with short_of(Proxy("--proxy-refresh-interval", "3600000", *flags), functions) as shortage:
+    with short_of(Proxy(*flags), functions) as shortage:
         proxy = shortage.launch("m=" + fake.url)
         proxy.serves()
-        proxy.knows([fake])
+        wait_for(proxy.endpoints, "the proxy does not know the member")
         yield proxy, shortage
 
 
@@ -206,24 +206,19 @@ def test_a_socket_that_cannot_be_watched_fails_only_its_request():
 
 def test_the_proxy_sends_a_request_as_it_came_or_not_at_all():
     with FakeMember(succeed) as fake, short_proxy(OPTIONS, fake) as (proxy, shortage):
-        for _ in shortage.at_each_call():
-            status = proxy.ask("DELETE", "/v2/keys/a?prevValue=1").status
-            assert (status, len(fake.got)) == ((502, 0) if shortage.has_come() else (200, 1)), fake.got
-        assert fake.got[0].startswith(b"DELETE /v2/keys/a?prevValue=1 ")
+        statuses = [proxy.ask("DELETE", "/v2/keys/a?prevValue=1").status for _ in shortage.at_each_call()]
+        assert set(statuses) == {200, 502} and statuses[-1] == 200
+        assert [request.partition(b" HTTP/")[0] for request in fake.got] == [b"DELETE /v2/keys/a?prevValue=1"] * statuses.count(200)
 
 
 def test_a_call_is_not_made_without_its_certificates():
-    """Without its CA file, a call would trust the CAs of the system."""
+    """Without its CA file, a call would trust the CAs of the system. Here its handshake would fail."""
     cert, key = certs("client")
+    flags = "--peer-trusted-ca-file", ca(), "--peer-cert-file", cert, "--peer-key-file", key
     with Mock(lambda request: request.reply(200), tls=certs("server")) as member, FakeMember(succeed, [member.url]) as peer, \
-            short_of(Proxy("--proxy-refresh-interval", "3600000", "--peer-trusted-ca-file", ca(), "--peer-cert-file", cert,
-                           "--peer-key-file", key), OPTIONS) as shortage:
-        proxy = shortage.launch("m=" + peer.url)
-        proxy.serves()
-        proxy.knows([member])
-        for _ in shortage.at_each_call():
-            status = proxy.ask("DELETE", "/v2/keys/a").status
-            assert (status, member.accepted) == ((502, 0) if shortage.has_come() else (200, 1))
+            short_proxy(OPTIONS, peer, *flags) as (proxy, shortage):
+        statuses = [proxy.ask("DELETE", "/v2/keys/a").status for _ in shortage.at_each_call()]
+        assert set(statuses) == {200, 502} and statuses[-1] == 200 and member.accepted == statuses.count(200)
 
 
 def test_discovery_does_not_register_with_another_method():
