@@ -68,7 +68,7 @@ void call_init(struct call *c, const struct peer_trust *trust, const char *url, 
 /* Sets an option whose text libcurl copies. If there is no memory for that, the call fails with
  * CURLE_OUT_OF_MEMORY and sends nothing, because without the option it would be another request. */
 void call_set_text(struct call *c, CURLoption option, const char *text);
-/* Adds a header line, as CURLOPT_HTTPHEADER takes it. */
+/* Adds a header line, as CURLOPT_HTTPHEADER takes it. Fails as call_set_text does. */
 void call_header(struct call *c, const char *fmt, ...) CP_PRINTF(2, 3);
 /* Ends the call if it is under way, and zeroes it. A zeroed one is fine. Not in its callbacks. */
 void call_fini(struct call *c);

@@ -14,6 +14,7 @@ import subprocess
 import sys
 import threading
 
+from lib.client import Client
 from lib.harness import PATIENCE_S, Skipped, head_of, needs, run, wait_for
 from lib.member import Member, Proxy
 from lib.mock import Mock
@@ -86,6 +87,16 @@ int curl_easy_setopt(void *easy, int option, ...)
     is_setting = 0;
     va_end(values);
     return rc;
+}
+void *curl_slist_append(void *list, const char *line)
+{
+    return strncmp(line, "X-", 2) == 0 && fails() ? NULL : NEXT(curl_slist_append)(list, line);
+}"""
+
+# 3 is CURLM_OUT_OF_MEMORY.
+LOOP = """int curl_multi_socket_action(void *multi, int fd, int events, int *running)
+{
+    return fails() ? 3 : NEXT(curl_multi_socket_action)(multi, fd, events, running);
 }"""
 
 HEADERS = """int MHD_add_response_header(void *response, const char *name, const char *value)
@@ -209,6 +220,14 @@ def test_the_proxy_sends_a_request_as_it_came_or_not_at_all():
         statuses = [proxy.ask("DELETE", "/v2/keys/a?prevValue=1").status for _ in shortage.at_each_call()]
         assert set(statuses) == {200, 502} and statuses[-1] == 200
         assert [request.partition(b" HTTP/")[0] for request in fake.got] == [b"DELETE /v2/keys/a?prevValue=1"] * statuses.count(200)
+        assert len(set(fake.got)) == 1 and b"X-Forwarded-For" in fake.got[0]
+
+
+def test_a_proxy_whose_calls_cannot_go_on_exits_with_the_reason():
+    with FakeMember(succeed) as fake, short_proxy(LOOP, fake) as (proxy, shortage):
+        shortage.comes_after(0)
+        assert Client(proxy.url).try_ask("DELETE", "/v2/keys/a").status == 0
+        assert proxy.ended() == 1 and "out of memory" in proxy.log()
 
 
 def test_a_call_is_not_made_without_its_certificates():
