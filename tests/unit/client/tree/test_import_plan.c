@@ -61,6 +61,10 @@ static const struct {
      ROOT(HAS_DIR("/d", HAS_DIR("/d/b", "") "," HAS_DIR(
                             "/d/e", HAS_TTL("/d/e/x", "1", 9) "," HAS_TTL("/d/e/y", "1", 9)))),
      true, "delete /d/e/y@7|rmdir /d/b"},
+    {EXPIRED("/b/x") EXPIRED("/c/x") ALL("/"),
+     ROOT(HAS_DIR("/a", "") "," HAS_DIR("/b", HAS_TTL("/b/x", "1", 9)) "," HAS_DIR(
+         "/c", HAS_TTL("/c/x", "1", 9))),
+     true, "rmdir /a"},
     /* a key of a past lease is not written, and not deleted if it may still be held */
     {WAS_LEASED("/a") ALL("/"), "{}", true, ""},
     {WAS_LEASED("/a") ALL("/"), ROOT(HAS("/a", "1")), true, ""},
