@@ -1,7 +1,7 @@
 /* Commands for members and accounts. */
 #pragma once
 
-#include "client/common/command.h"
+#include "client/session/command.h"
 
 extern const struct ctl_command manage_commands[];
 
