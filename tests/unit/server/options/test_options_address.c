@@ -1,6 +1,6 @@
 /* The URLs that --address gives. */
 #include "base/mem.h"
-#include "server/serve/options.h"
+#include "server/options/options.h"
 #include "test.h"
 
 #define CLIENT_TLS "--cert-file=c", "--key-file=k"

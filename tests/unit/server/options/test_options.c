@@ -1,6 +1,6 @@
 /* options: every kind of flag, the environment, and each combination that is refused, with its
  * reason. */
-#include "server/serve/options.h"
+#include "server/options/options.h"
 
 #include "base/proto/limits.h"
 #include "test.h"
