@@ -149,8 +149,9 @@ def test_parameters():
         same(s.ask("GET", path + "?" + "a&" * PARAMS)[0], 200, "query at the limit")
         same(s.ask("GET", path + "?" + "a&" * (PARAMS + 1))[0], 400, "query beyond")
         half = "a=b&" * (PARAMS // 2)
-        same(s.ask("PUT", path + "?" + half, half)[0], 200, "both at the limit")
-        same(s.ask("PUT", path + "?" + half, half + "a")[0], 400, "both beyond")
+        form = half.replace("a=b", "value=v", 1)
+        same(s.ask("PUT", path + "?" + half, form)[0], 200, "both at the limit")
+        same(s.ask("PUT", path + "?" + half, form + "a")[0], 400, "both beyond")
         same(s.ask("PUT", path, "&" * 3 * PARAMS + "value=v")[0], 200, "nothing between two & is no parameter")
 
 
