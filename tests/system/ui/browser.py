@@ -214,6 +214,12 @@ class Page:
                 return x, y
             assert time.monotonic() < end, "no click reaches %s; the page says %r" % (selector, self.text())
 
+    def activate(self, selector, position=0):
+        """Clicks the match at POSITION without the mouse, so that it can be out of sight. A negative POSITION counts from the end.
+        One script finds and clicks it, because the page can be drawn again between two commands."""
+        self.wait("(match => (match?.click(), !!match))([...document.querySelectorAll(%s)].at(%d))" % (json.dumps(selector), position),
+                  "match %d of %s" % (position, selector))
+
     def picture(self, file):
         data = self.command("Page.captureScreenshot", format="png")["data"]
         with open(file, "wb") as f:

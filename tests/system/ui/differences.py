@@ -36,7 +36,7 @@ def check_everywhere(name, before, after, rows):
         put(server, "/app/k", after)
         with Tab(server, "#/app/k") as page:
             check("history", ".transaction")
-            page.run("document.querySelector('button.edit').click()")
+            page.activate("button.edit")
             retype(page, "textarea", after)
             put(server, "/app/k", before)
             page.press("s", CTRL)

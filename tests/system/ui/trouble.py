@@ -296,7 +296,7 @@ def test_each_failed_request_is_told_in_plain_words():
         for script, reason in FAILURES:
             page.wait("!!document.querySelector(%r)" % button)
             page.run("window.fail = method => { if (%r.includes(method)) { %s } }" % (methods, script))
-            page.run("document.querySelector(%r).click()" % button)
+            page.activate(button)
             said.append(page.wait("[...document.querySelectorAll(%r)].map(e => e.textContent).find(text => text.includes(%r))" % (place, reason)))
             assert said[-1].startswith(words + reason) or "not that of copse" in reason, said
             if place == "dialog p":
@@ -370,7 +370,7 @@ def test_a_sick_member_says_why_it_turns_requests_away():
             page.wait("document.activeElement.tagName === 'TEXTAREA'")
             os.rename(m.data, m.data + ".away")
             wait_for(lambda: m.ask("PUT", "/v2/keys/other", "value=1").is_turned_away, "it takes writes")
-            page.run("document.querySelector('button.main').click()")
+            page.activate("button.main")
             page.wait_text("Use another member: files of the log are gone")
             page.click("button[title=Esc]")
             os.rename(m.data + ".away", m.data)
