@@ -152,7 +152,18 @@ def test_a_member_that_was_cut_off_is_ready_only_with_the_writes_that_it_missed(
 
 
 def test_a_member_that_was_cut_off_is_ready_as_soon_as_it_leads():
-    """Its only follower needs long for the entries that it missed, so the leader can commit nothing yet."""
+    """Its only follower needs long for the entries that it missed, so the leader can commit nothing yet. It also steps down
+    within a second for lack of answers, so a test that has missed that second needs another election."""
+    def is_ready():
+        return stays.ask("GET", "/readyz").status == 200
+
+    def is_ready_after_an_election():
+        outages = stays.log().count("leader.missed")
+        behind.launch(c.initial())
+        outcome = wait_for(lambda: "ready" if is_ready() else stays.log().count("leader.missed") > outages, "there is no election")
+        behind.kill()
+        return outcome == "ready"
+
     with cluster() as (c, behind):
         stays, lost = c.all[:2]
         behind.stop()
@@ -163,10 +174,8 @@ def test_a_member_that_was_cut_off_is_ready_as_soon_as_it_leads():
         await_cause(stays, "cut_off")
         applied = stays.ask("GET", "/v2/keys/k").headers["X-Raft-Index"]
         behind.proxy.delay_s = 0.2
-        behind.launch(c.initial())
-        wait_for(lambda: stays.ask("GET", "/readyz").status == 200, "the leader is not ready")
+        wait_for(is_ready_after_an_election, "the leader is not ready")
         assert stays.get("/k") == "new" and stays.ask("GET", "/v2/keys/k").headers["X-Raft-Index"] == applied
-        behind.kill()
 
 
 class Appender(Loop):
