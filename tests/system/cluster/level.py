@@ -9,16 +9,17 @@ Skipped where git does not have the released commit, as in an unpacked tarball.
 import http.client
 import os
 import sys
+import time
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import free_url
 from lib.released_program import released_program
-from system.cluster.lost_log import NEVER_LEADS
 from system.cluster.mixed_versions import replace, start_known
 
 NEW = os.environ.get("COPSE")
+FOLLOWER_HOLD_S = 3  # twice HOLD_MS in src/cluster/engine/requests/feature_level.c
 
 
 def increment(member, by=1):
@@ -80,10 +81,18 @@ def test_a_member_comes_back_as_an_old_program(old):
 
 
 def test_an_old_member_that_never_called_exits_until_it_is_upgraded(old):
+    def raises_level():
+        """The request waits for the third member, and fails if another one stalls meanwhile. Adding 0 is safe to repeat."""
+        outcome = increment(a, by=0)
+        assert outcome != (503, "m3") or time.monotonic() - begin > FOLLOWER_HOLD_S
+        return outcome in ((201, 0), (200, 0))
+
+    begin = time.monotonic()
     with Cluster(3) as g:
         a, b, late = g.all
         g.start(a, b)
-        assert [increment(m) for m in (a, b)] == [(201, 1), (200, 2)]
+        wait_for(raises_level, "two of three do not raise the level")
+        assert [increment(m) for m in (a, b)] == [(200, 1), (200, 2)]
         late.program = old
         late.launch(g.initial(), *g.flags)
         assert late.ended() == 1
@@ -98,8 +107,10 @@ def test_a_follower_refuses_for_a_member_that_only_the_leader_knows_to_be_old(ol
         a, b, away = g.all
         away.program = old
         start_known(g)
-        assert away.stop() == 0 and b.stop() == 0
-        b.launch(g.initial(), *NEVER_LEADS).wait_healthy()
+        assert b.stop() == 0
+        a.insist("/k", "missed")  # with the shorter log, b cannot win the next election
+        assert away.stop() == 0
+        b.launch(g.initial(), "--election-timeout", "15000").wait_healthy()  # after a start, it does not vote for that long
         assert {increment(m) for m in (a, b)} == {(503, "m3")}
 
 
