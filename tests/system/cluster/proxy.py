@@ -49,13 +49,16 @@ def test_requests_of_each_kind():
         g.all[0].name = "default"
         g.start()
         p = proxy_of(g)
+        p.knows(g.all[:1])
         replay(p.url, *(w for c in KINDS for w in ("--case", c)))
 
 
 def test_slips_reach_a_member_named_etcd():
     with Cluster(1, member=NamedEtcd) as g:
         g.start()
-        replay(proxy_of(g).url, "--slips")
+        p = proxy_of(g)
+        p.knows(g.all[:1])
+        replay(p.url, "--slips")
 
 
 @contextlib.contextmanager
