@@ -13,6 +13,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 
 from lib.client import Client
 from lib.harness import PATIENCE_S, Skipped, head_of, needs, run, wait_for
@@ -24,6 +25,7 @@ from system.cluster.preload import replacing
 from system.cluster.proxy_rig import FakeMember
 
 CALLS_MAX = 100
+CONNECT_S = 1  # CALLS_CONNECT_MS in src/server/proxy/calls.h
 
 # The size of the file that COUNTDOWN names is the number of calls that pass before one fails. That one removes the file.
 COUNTDOWN = """#include <stdarg.h>
@@ -236,8 +238,13 @@ def test_a_call_is_not_made_without_its_certificates():
     flags = "--peer-trusted-ca-file", ca(), "--peer-cert-file", cert, "--peer-key-file", key
     with Mock(lambda request: request.reply(200), tls=certs("server")) as member, FakeMember(succeed, [member.url]) as peer, \
             short_proxy(OPTIONS, peer, *flags) as (proxy, shortage):
-        statuses = [proxy.ask("DELETE", "/v2/keys/a").status for _ in shortage.at_each_call()]
-        assert set(statuses) == {200, 502} and statuses[-1] == 200 and member.accepted == statuses.count(200)
+        statuses, late = [], 0
+        for _ in shortage.at_each_call():
+            begin = time.monotonic()
+            statuses.append(proxy.ask("DELETE", "/v2/keys/a").status)
+            late += time.monotonic() - begin >= CONNECT_S  # the proxy gives up a slow handshake, and connects once more
+        assert set(statuses) == {200, 502} and statuses[-1] == 200
+        assert 0 <= member.accepted - statuses.count(200) <= late
 
 
 def test_discovery_does_not_register_with_another_method():
