@@ -13,6 +13,7 @@ import datetime
 import glob
 import json
 import os
+import pathlib
 import shutil
 import subprocess
 import sys
@@ -20,9 +21,8 @@ import tempfile
 
 from lib import harness
 from lib.harness import wait_for
-from lib.member import Member
+from lib.member import Member, free_url
 from lib.own_network import own_network
-from lib.ports import free_port
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROUTES = ["/v2/keys/?recursive=true&sorted=true", "/v2/keys/_hidden?recursive=true&sorted=true",
@@ -98,8 +98,10 @@ def check_answers(member, expected):
 
 
 def test_one(top):
-    """At new addresses, as its ports may be taken."""
-    client, peer = ("http://127.0.0.1:%d" % free_port() for _ in range(2))
+    """At new addresses, as its ports may be taken. They must not be those of the cluster, which runs at the same time."""
+    recorded = " ".join(path.read_text("ascii") for path in pathlib.Path(top).glob("m?.flags"))
+    urls = (url for url in iter(free_url, None) if url not in recorded)
+    client, peer = next(urls), next(urls)
     with Released(top, "one", {"--listen-client-urls": client, "--advertise-client-urls": client,
                              "--listen-peer-urls": peer}) as m:
         wait_for(m.is_healthy, "the member is not healthy")
