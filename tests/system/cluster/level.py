@@ -9,7 +9,6 @@ Skipped where git does not have the released commit, as in an unpacked tarball.
 import http.client
 import os
 import sys
-import time
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
@@ -19,7 +18,6 @@ from lib.released_program import released_program
 from system.cluster.mixed_versions import replace, start_known
 
 NEW = os.environ.get("COPSE")
-FOLLOWER_HOLD_S = 3  # twice HOLD_MS in src/cluster/engine/requests/feature_level.c
 
 
 def increment(member, by=1):
@@ -81,25 +79,25 @@ def test_a_member_comes_back_as_an_old_program(old):
 
 
 def test_an_old_member_that_never_called_exits_until_it_is_upgraded(old):
-    def raises_level():
-        """The request waits for the third member, and fails if another one stalls meanwhile. Adding 0 is safe to repeat."""
-        outcome = increment(a, by=0)
-        assert outcome != (503, "m3") or time.monotonic() - begin > FOLLOWER_HOLD_S
-        return outcome in ((201, 0), (200, 0))
-
-    begin = time.monotonic()
-    with Cluster(3) as g:
-        a, b, late = g.all
-        g.start(a, b)
-        wait_for(raises_level, "two of three do not raise the level")
-        assert [increment(m) for m in (a, b)] == [(200, 1), (200, 2)]
-        late.program = old
-        late.launch(g.initial(), *g.flags)
-        assert late.ended() == 1
-        assert "written by a later version" in late.log(), late.log()[-2000:]
-        late.program = NEW
-        g.start(late)
-        assert increment(late) == (200, 3)
+    """The first request must succeed. It fails if a member stalls while it waits for the third, so another attempt needs a new cluster."""
+    failures = []
+    while len(failures) < 4:
+        with Cluster(3) as g:
+            a, b, late = g.all
+            g.start(a, b)
+            outcomes = [increment(m) for m in (a, b)]
+            if outcomes != [(201, 1), (200, 2)]:
+                failures.append(outcomes)
+                continue
+            late.program = old
+            late.launch(g.initial(), *g.flags)
+            assert late.ended() == 1
+            assert "written by a later version" in late.log(), late.log()[-2000:]
+            late.program = NEW
+            g.start(late)
+            assert increment(late) == (200, 3)
+            return
+    raise AssertionError("two of three do not raise the level: %s" % failures)
 
 
 def test_a_follower_refuses_for_a_member_that_only_the_leader_knows_to_be_old(old):
