@@ -9,12 +9,12 @@ import select
 import shlex
 import shutil
 import signal
-import struct
 import subprocess
 import urllib.parse
 from collections.abc import Callable
 from pathlib import Path
 
+from lib.acl import packed_acl
 from lib.harness import PATIENCE_S, wait_for
 from lib.member import PATIENT
 from lib.probes import skipped_if_refused
@@ -65,7 +65,7 @@ def give_acl(path):
     """Lets user 1 read the file."""
     entries = (1, 6, -1), (2, 4, 1), (4, 0, -1), (16, 4, -1), (32, 0, -1)
     with skipped_if_refused("ACLs in a tmpfs"):
-        os.setxattr(path, "system.posix_acl_access", struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries))
+        os.setxattr(path, "system.posix_acl_access", packed_acl(entries))
 
 
 class Bench:

@@ -5,10 +5,10 @@ import json
 import os
 import pty
 import socket
-import struct
 import subprocess
 import sys
 
+from lib.acl import packed_acl
 from lib.background import Background, state_of
 from lib.harness import Skipped, run, wait_for
 from lib.member import Etcd, copse, environment
@@ -109,7 +109,7 @@ def test_owner_and_mode():
 
 def test_access_list_is_kept():
     entries = (1, 6, -1), (2, 4, os.getuid()), (4, 0, -1), (16, 4, -1), (32, 0, -1)
-    acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+    acl = packed_acl(entries)
     with Machine() as m:
         m.dest.write_text("old")
         with skipped_if_refused("ACLs in the temporary directory"):
