@@ -13,7 +13,7 @@ import subprocess
 import sys
 from urllib.parse import quote
 
-from lib.client import Client
+from lib.client import FORM, JSON, Client
 from lib.harness import PATIENCE_S, run
 from lib.loop import Loop, looping
 from lib.member import Member, NamedEtcd, Proxy
@@ -74,12 +74,25 @@ def test_headers_arrive():
 
 def test_an_upload_cannot_be_resumed():
     """curl -C sends only the tail."""
+    tail = {"Content-Range": "bytes 5-9/10"}
     with Member() as server, Proxy(of=[server]) as proxy:
         server.put("/a", "0123456789")
         for asked in server, proxy:
-            response = asked.ask("PUT", "/v2/keys/a?raw", "56789", {"Content-Range": "bytes 5-9/10"})
-            assert response.status == 400 and "send the whole value" in response.text, response
-        assert server.get("/a") == "0123456789"
+            for method, path in ("PUT", "a?raw"), ("POST", "queue?raw"):
+                response = asked.ask(method, "/v2/keys/" + path, "56789", tail)
+                assert response.status == 400 and "send the whole value" in response.text, response
+        assert server.get("/a") == "0123456789" and server.node("/queue") is None
+        assert server.ask("POST", "/v2/keys/queue", "value=1", {**FORM, **tail}).status == 201  # as in etcd
+
+
+def test_a_raw_post_queues_its_body():
+    with Member() as server, Proxy(of=[server]) as proxy, Keys(server) as client:
+        for asked, headers, job in (server, JSON, b'{"to":"a&b+c%"}'), (proxy, FORM, b"value=%zz;"), (server, {}, b"\0\xff" * MIB):
+            response = asked.ask("POST", "/v2/keys/queue?raw&ttl=600", job, headers)
+            assert response.status == 201 and list(response.json) == ["action", "node"] and "ttl" in response.json["node"]
+            assert client.ask("GET", response.json["node"]["key"] + "?raw").body == job
+        lease = server.ask("POST", "/v2/leases/lock?raw", "ttl=600&value=me", FORM)
+        assert lease.status == 201 and server.get("/lock") == "me"  # only /v2/keys takes a raw body
 
 
 def test_pages_can_read_tags():
