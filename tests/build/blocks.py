@@ -20,6 +20,7 @@ import re
 import sys
 
 from lib.harness import run
+from lib.page import marked_block
 from lib.procedure import PROCEDURE
 
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
@@ -101,6 +102,19 @@ def test_each_kind_of_block_is_judged():
                            ("<!-- procedure typed -->\n" + step + "\nThen:\n\n" + step, [12]),
                            ("<!-- procedure forgotten -->\n" + step, [4])):
         assert blocks_not_run("page.md", text, tests) == expected, (text, blocks_not_run("page.md", text, tests))
+
+
+def test_a_test_gets_only_the_block_below_its_marker():
+    def chosen(text):
+        try:
+            return marked_block(text, "a.py")
+        except AssertionError:
+            return None
+
+    marker, block, other = "<!-- run by a.py -->\n", "```sh\nsafe\n```\n", "```sh\nharmful\n```\n"
+    assert chosen(other + marker + block + other) == "safe\n"
+    for text in other, "<!-- run by b.py -->\n" + other, marker + "Text.\n" + other, marker + other + marker + block:
+        assert chosen(text) is None, text
 
 
 def test_no_hidden_line_creates_what_an_example_needs():

@@ -14,6 +14,8 @@ In the page:
 
     <!-- needs PROGRAM -->    what follows, up to the next heading, is left out where there is no such program
 
+    <!-- run by TEST -->      the block that follows is left to this test, which gets it from marked_block()
+
 A reader must get the same results without the hidden lines. So such a line may wait, shorten a wait, remove a race, clean up, start
 servers or play a second terminal, but it creates no key or file that a visible command needs. tests/build/blocks.py checks that.
 
@@ -83,6 +85,14 @@ def steps_of(text):
             if hidden:
                 steps.append(Step(number, hidden.group(1)))
     return steps
+
+
+def marked_block(text, test):
+    """Returns the content of the one block directly below <!-- run by TEST -->. A test that runs commands outside a namespace must not
+    choose them by their position, because after an edit of the page it would run other commands on the developer's host."""
+    blocks = re.findall(r"^<!-- run by %s -->\n```.*\n((?:.*\n)*?)```$" % re.escape(test), text, re.M)
+    assert len(blocks) == 1, "%d blocks are marked for %s" % (len(blocks), test)
+    return blocks[0]
 
 
 class Ports:

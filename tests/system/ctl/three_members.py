@@ -18,8 +18,7 @@ TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 
 
 def test_a_write_works_after_a_kill():
-    section = (TOP / "README.md").read_text().split("## Three members")[1].split("\n## ")[0]
-    steps = page.steps_of(section.replace("```sh-session", "```console"))
+    steps = page.steps_of("```console\n%s```" % page.marked_block((TOP / "README.md").read_text(), "tests/system/ctl/three_members.py"))
     ports = [free_port(2) for _ in range(3)]
     words = [TOP / "tools/dev-cluster", "--ports", ",".join(map(str, ports))]
     with tempfile.TemporaryDirectory() as home, Background(words, cwd=home, env=environment()) as cluster:

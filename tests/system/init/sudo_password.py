@@ -4,7 +4,6 @@
 Scripts stand in for ssh and sudo, and record all that they see except sudo's password."""
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -12,10 +11,10 @@ import tempfile
 
 from lib.harness import PATIENCE_S, run
 from lib.member import environment
+from lib.page import marked_block
 from lib.procedure import Manual, printed_commands
 
-PAGES = Manual().pages
-RECIPE = re.search(r"# Without a root login\n.*?```\w+\n(.*?)```", PAGES["operate.md"], re.S)[1]
+RECIPE = marked_block(Manual().pages["operate.md"], "tests/system/init/sudo_password.py")
 PASSWORD = ' -n Secret7 \\n "$x" %s * '
 SHELLS = [shell for shell in (["bash", "-O", "expand_aliases"], ["zsh", "-f"]) if shutil.which(shell[0])]
 RECORD = '#!/bin/sh\n{ printf "%s\\n" "$*"; env; } >>seen\n'

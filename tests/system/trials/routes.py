@@ -9,6 +9,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import sys
 import tempfile
 
@@ -262,8 +263,8 @@ def test_heartbeats_wake_nobody_and_displace_nothing(_):
 
 def test_the_example_of_the_manual_page_works(_):
     needs("curl")
-    section = pathlib.Path(os.environ["TOP_SRCDIR"], "man/copse-config.1").read_text().split(".Ss The protocol of trials")[1]
-    example = section.split(".Bd -literal\n")[1].split(".Ed\n")[0].replace("\\(aq", "'").replace("\\e", "\\")
+    manual = pathlib.Path(os.environ["TOP_SRCDIR"], "man/copse-config.1").read_text().replace("\\(aq", "'").replace("\\e", "\\")
+    (example,) = re.findall(r"^(\$ trials=.*?)^\.Ed$", manual, re.M | re.S)
     steps = page.steps_of("```console\n%s```" % example)
     with Member() as m, tempfile.TemporaryDirectory() as directory:
         outputs, ended = page.outputs_of(steps, directory, os.environ, page.Ports({2379: m.port}), PATIENCE_S)
