@@ -1,7 +1,8 @@
-"""The part `one-file` of tools/try-systemd: doc/one-file.md, as it is typed, and the unit with a local template."""
+"""The part `one-file` of tools/try-systemd: doc/one-file.md, as it is typed after doc/server.md, and the unit with a local template."""
 import os
 
-from system.week.one_file_page import MACHINES, type_page
+from lib.procedure import Manual, chains_of
+from system.week.lesson_pages import MACHINES, steps_of, type_steps
 from system.week.systemd_machines import INSTALL, eventually, on, reboot, run_steps, sh, ssh, write
 
 APP_UNIT = """[Service]
@@ -25,7 +26,9 @@ def the_page_works_as_typed() -> None:
     for host in "admin", "m1", *MACHINES:
         write(host, "/etc/systemd/system/app.service", APP_UNIT)
         on(host, INSTALL)
-    type_page(os.getcwd(), os.environ)
+    (start,) = chains_of(sh(Manual().steps("start-with-tls")[0].blocks[0].command))
+    sh(start)
+    type_steps(". prod/admin/env", steps_of("one-file.md"), os.getcwd(), os.environ)
     for host in MACHINES:
         eventually(ssh(host, HAS_LOADED_THE_FILE))
 

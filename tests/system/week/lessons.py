@@ -1,0 +1,218 @@
+#!/usr/bin/env python3
+# suites: slow
+"""The later lessons work as they stand after doc/server.md, after doc/plain-server.md, and after TLS was added to a plain server.
+Scripts stand in for ssh, systemd and cron."""
+import re
+import sys
+
+from lib import quick_passwords
+from lib.harness import run, wait_for
+from lib.lan import Lan
+from lib.procedure import chains_of
+from system.week.lesson_pages import MACHINES, steps_of, type_steps
+from system.week.plain_hosts import COMPUTER, HOSTS, M1, M3, PlainHosts, with_stand_ins
+
+APP = """#!/bin/sh
+trap 'kill $!; exit 0' TERM
+cat /etc/app.conf
+sleep 3600 &
+echo $$ >"$2"
+wait
+"""
+NAMED = {COMPUTER: [COMPUTER], "`m1`": [M1], "`web1`": ["web1"], "the host of the backup timer": [M1], "each host with a timer": [M1],
+         "each machine": []}
+PLAIN_PAGE = "start-server", "open-server", "set-password", "cron-job-plain", "backup-timer-local", "copy-backups", "log-in-from-elsewhere"
+RUN_TIMER = with_stand_ins("systemctl start copse-backup")
+# A new timer has no backup of a Thursday yet.
+TODAY = {"Thu.jsonl": "latest.jsonl"}
+# secure-later.md shows three members.
+ONE_MEMBER = {" m2=10.0.0.2 m3=10.0.0.3": "", ",https://10.0.0.2:2379,https://10.0.0.3:2379": "", "3 of 3": "1 of 1",
+              "http://10.0.0.2:2379": "http://10.0.0.1:2379", "runuser -u copse -- ": ""}
+
+
+def replaced(text, replacements):
+    for old, new in (replacements or {}).items():
+        text = text.replace(old, new)
+    return text
+
+
+class Reader(PlainHosts):
+    """Begins with bare hosts, and has a single server."""
+
+    def __init__(self, lan):
+        super().__init__(lan)
+        lan.must("rm -rf prod certs backups typed-variables *.password *.jsonl")
+        for host in lan.machines:
+            self.reinstall(host)
+
+    def reinstall(self, host):
+        self.lan.machines[host].power_off()
+        self.lan.must("ssh %s 'rm -rf /var/lib/[!u]* /var/lib/units/* /etc/app.conf /etc/copse /etc/default/copse /etc/cron.d; "
+                      "mkdir -p /etc/copse/pull /etc/cron.d'" % host)
+
+    def follow(self, name, numbers=(), replacements=None):
+        """Types these steps of a procedure, or all. Returns what the last has printed."""
+        steps, printed = self.manual.steps(name), ""
+        for step in [steps[number - 1] for number in numbers] or steps:
+            if not step.blocks:
+                (chain,) = chains_of(printed)
+                printed = self.must(COMPUTER, "exec 2>&1\n" + chain)
+                assert re.search(r"reports? `(.*?)`", step.text)[1] in printed
+            for block in step.blocks:
+                for host in NAMED[block.hosts]:
+                    printed = self.type_block(host, block, replacements)
+        return printed
+
+    def type_block(self, host, block, replacements):
+        command, says = with_stand_ins(replaced(block.command, replacements)), replaced(block.says, replacements)
+
+        def succeeds():
+            done = self.attempt(host, command)
+            has_succeeded = done.returncode == 0 and says in done.stdout
+            assert has_succeeded or block.waits, done
+            return has_succeeded and done
+
+        printed = wait_for(succeeds, command, pause_s=0.2).stdout
+        if "/etc/cron.d/" in command:
+            wait_for(lambda: self.run_cron_job(host).returncode == 0, "the cron job fails", pause_s=0.2)
+        return printed
+
+    def run_cron_job(self, host):
+        """cron would end the command at a percent sign."""
+        job = re.fullmatch(r"(?:\* ){5}root ([^%\n]+)\n", self.must(host, "cat /etc/cron.d/*"))[1]
+        return self.attempt(host, "env -i PATH=/usr/bin:/bin " + job)
+
+    def type_console(self, steps):
+        type_steps(". ./typed-variables", steps, self.lan.top, self.lan.environment())
+
+
+def check_the_cron_job(reader, host):
+    """Its password is private, and cron reports a refusal."""
+    assert reader.must(host, "stat -c %a /etc/copse/jobs.netrc") == "600\n"
+    reader.must(host, "sed -i.good 's/password /&x/' /etc/copse/jobs.netrc")
+    refused = reader.run_cron_job(host)
+    assert refused.returncode != 0 and "401" in refused.stderr
+    reader.must(host, "mv /etc/copse/jobs.netrc.good /etc/copse/jobs.netrc")
+
+
+def check_that_m1_does_not_start_without_its_data(lan):
+    server = lan.machines[M1]
+    lan.must("ssh 10.0.0.1 'systemctl stop copse && rm -r /var/lib/copse/* /var/lib/units/copse.log && systemctl start copse'")
+    wait_for(lambda: server.pid("copse") is None, "the server runs without its data")
+    assert "member.founded" not in server.log("copse"), server.log("copse")
+
+
+def type_the_backup_page(reader):
+    """The hidden lines of this page and of security.md only start a server, so a reader who has one does without them."""
+    reader.type_console([step for step in steps_of("backup.md") if step.is_shown()])
+    reader.follow("backup-timer")
+    reader.follow("copy-backups")
+    assert reader.must(COMPUTER, "find backups -type f -perm /077; grep -c /demo/app/port backups/latest.jsonl") == "1\n"
+    check_that_m1_does_not_start_without_its_data(reader.lan)
+    reader.follow("restore-server", replacements=TODAY)
+
+
+def type_one_file(reader):
+    reader.type_console(steps_of("one-file.md"))
+    machines, loads = reader.lan.machines, "workers = 4\nworkers = 8\nworkers = 4\n"
+    assert all(machines[host].log("app").startswith(loads) for host in MACHINES)
+    wait_for(lambda: machines["web3"].log("app") == loads + "workers = 4\n", "the restored file is not loaded")
+    for host in MACHINES:
+        machines[host].power_off()
+
+
+def type_the_later_lessons(reader):
+    type_the_backup_page(reader)
+    type_one_file(reader)
+    reader.must(COMPUTER, "copse user remove web1 && copse role remove web1")  # both pages create this account
+    reader.type_console([step for step in steps_of("security.md") if step.is_shown()])
+    assert reader.must(COMPUTER, "copse get /motd") == "hello\n"
+
+
+def check_that_the_page_explains_the_warnings(text, printed):
+    named = re.findall(r"^- .*?`(.+?)`", text.partition("a correct run prints")[2].partition("\n## ")[0], re.M)
+    assert [printed.count(message) for message in named] == [3, 1, 1], printed
+    assert "Warning" not in printed.partition("3 of 3 members up")[2]
+
+
+def check_the_grown_cluster(reader, scheme):
+    """Its last step has started m1 again."""
+    read_at_m1 = "copse --no-sync --endpoints %s://10.0.0.1:2379 get /motd" % scheme
+    wait_for(lambda: reader.attempt(COMPUTER, read_at_m1).stdout == "still here\n", "m1 does not catch up", pause_s=0.2)
+    as_guest = "COPSE_USERNAME= COPSE_PASSWORD_FILE= copse --no-sync --endpoints %s://10.0.0.3:2379 get /motd" % scheme
+    assert "requires user authentication" in reader.attempt(COMPUTER, as_guest).stderr
+    assert "auth.disabled" not in reader.lan.machines[M3].log("copse")
+    check_that_m1_does_not_start_without_its_data(reader.lan)
+
+
+def test_after_the_page_with_tls(lan):
+    reader = Reader(lan)
+    reader.must("web1", "rm -r /etc/copse")  # the cron job's host needs no copse
+    reader.follow("start-with-tls")
+    reader.follow("cron-job")
+    check_the_cron_job(reader, "web1")
+    reader.must("web1", "mkdir /etc/copse/pull")
+    type_the_later_lessons(reader)
+
+    check_that_the_page_explains_the_warnings(reader.manual.pages["one-to-three.md"], reader.follow("grow-with-tls"))
+    reader.type_console(steps_of("one-to-three.md"))
+    check_the_grown_cluster(reader, "https")
+
+
+def test_after_the_page_with_plain_http(lan):
+    reader = Reader(lan)
+    for name in PLAIN_PAGE:
+        reader.follow(name)
+    check_the_cron_job(reader, M1)
+    type_the_later_lessons(reader)
+
+    reader.must(M1, "echo COPSE_LISTEN_PEER_URLS=http://127.0.0.1:2380 >>/etc/default/copse")  # as server-reference.md offers
+    reader.type_console(steps_of("plain-server.md") + steps_of("one-to-three.md"))
+    check_the_grown_cluster(reader, "http")
+
+
+def test_after_tls_was_added(lan):
+    reader = Reader(lan)
+    for name in PLAIN_PAGE:
+        reader.follow(name)
+    reader.follow("make-certificates", replacements=ONE_MEMBER)
+    reader.follow("peer-tls", [1, 2, 3, 5, 6, 7, 8], ONE_MEMBER)  # step 4 is for three or more members
+    reader.follow("client-tls", range(1, 9), ONE_MEMBER)  # step 9 is for those who deliver files
+    reader.must(M1, RUN_TIMER)
+    type_the_later_lessons(reader)
+
+
+def test_a_server_for_one_host_is_complete_and_survives_the_loss_of_its_host(lan):
+    reader = Reader(lan)
+    for name in "start-server", "set-password", "cron-job-plain", "backup-timer-local", "copy-backups":
+        reader.follow(name)
+    password = reader.must(M1, "cat root.password").strip()
+    reader.reinstall(M1)
+    reader.follow("replace-host", replacements={"COPSE_NAME=m1 COPSE_ADDRESS=10.0.0.1 ": "", **TODAY})
+    reader.follow("restore-server", range(1, 5), TODAY)
+    wait_for(lambda: reader.attempt(M1, "copse -u root:%s get --quorum /motd" % password).stdout == "hello\n", "no key", pause_s=0.2)
+    assert lan.sh("curl -s http://10.0.0.1:2379/health").returncode == 7  # the connection is refused
+
+
+def test_a_shell_that_is_not_logged_in_replaces_no_settings(lan):
+    reader = Reader(lan)
+    reader.must(M1, "echo good >/etc/copse/backup.conf")
+    assert "log in first" in reader.attempt(COMPUTER, reader.manual.steps("backup-timer")[1].blocks[0].command).stderr
+    assert reader.must(M1, "cat /etc/copse/backup.conf") == "good\n"
+
+
+def main():
+    quick_passwords.use()
+    with Lan() as lan:
+        lan.use_patient_copse()
+        lan.write("units/app", APP).chmod(0o755)
+        lan.connect()
+        for host in HOSTS:
+            lan.add(host)
+        for host, address in MACHINES.items():
+            lan.add(host, address)
+        return run(args=[lan])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
