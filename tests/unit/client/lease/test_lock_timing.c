@@ -36,13 +36,15 @@ TEST(renews_every_third)
     ck_assert_int_eq(at(&t, 8), LOCK_RENEW);
 }
 
-TEST(asks_the_next_server_after_a_sixth)
+TEST(asks_the_next_server_after_a_twelfth)
 {
     struct lock_timing t = begun();
 
     ck_assert_int_eq(at(&t, 4), LOCK_RENEW);
-    ck_assert_uint_eq(lock_timing_next(&t), BEGIN + 6 * S);
+    ck_assert_uint_eq(lock_timing_next(&t), BEGIN + 5 * S);
+    ck_assert_int_eq(at(&t, 5), LOCK_RENEW);
     ck_assert_int_eq(at(&t, 6), LOCK_RENEW);
+    ck_assert_int_eq(at(&t, 7), LOCK_RENEW);
     lock_timing_renewed(&t, BEGIN + 4 * S); /* the first one after all: counts from its sending */
     ck_assert_uint_eq(lock_timing_next(&t), BEGIN + 8 * S);
 }
