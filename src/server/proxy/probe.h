@@ -8,8 +8,13 @@
  * member is left out only if the probe fails too.
  *
  * A sick member may serve old values, and refuses other requests or lets them wait. But it tells
- * a probe that it is sick, and is then asked last. So that no request has to find that out, the
- * first endpoint also gets a routine probe every few seconds, which leaves no member out.
+ * a probe that it is sick. So that no request has to find that out, the first endpoint also gets a
+ * routine probe every few seconds, which leaves no member out.
+ *
+ * Every follower is sick while the cluster replaces a frozen leader, and that leader may be the
+ * next endpoint. So if the first endpoint is sick, the others are probed in turn, and requests move
+ * only to one that is well. A silent one ends that search, because the first endpoint may have
+ * recovered meanwhile. It is left out, so the next search gets past it.
  *
  * One member is asked at a time. Only the worker's thread may use this. */
 #pragma once
@@ -24,7 +29,8 @@ struct probe {
     int timer_fd; /* -1 at first */
     /* private */
     struct httpd_event timer;
-    bool is_routine;
+    enum { PROBE_FOR_REQUEST, PROBE_ROUTINE, PROBE_SEARCH } purpose;
+    struct endpoints_walk search;
     uint64_t begun_ns;
     struct call call;
     struct endpoints *endpoints; /* a reference; NULL while no member is asked */
@@ -38,4 +44,6 @@ void probe_start(struct probe *probe, struct endpoints *endpoints, struct endpoi
 /* The same, unless it was asked recently or is the only one. */
 void probe_start_if_due(struct probe *probe, struct endpoints *endpoints,
                         struct endpoint *endpoint);
+/* Whether `endpoint` has left the probe that is under way unanswered for half a second. */
+bool probe_is_late(const struct probe *probe, const struct endpoint *endpoint);
 void probe_fini(struct probe *probe);

@@ -235,6 +235,116 @@ def test_a_slow_member_is_waited_for():
         assert "proxy.member_frozen" not in p.log(), p.log()
 
 
+RENEWAL = b"PUT /v2/leases/a?createdIndex=1 HTTP/1.1\r\nHost: x\r\n\r\n"
+
+
+class ProbedMember(FakeMember):
+    """Holds each request until its sender gives up. `state` decides about probes: "well", "sick", "slow", "silent" or "closing"."""
+
+    def __init__(self):
+        self.state, self.answered, self.given_up = "well", 0, 0
+        super().__init__(self.respond)
+
+    def respond(self, connection, request):
+        state = self.state
+        if not is_probe(request) or state == "silent":
+            with contextlib.suppress(ConnectionResetError):
+                connection.recv(1)
+            self.given_up += 1
+        elif state != "closing":
+            if state == "slow":
+                time.sleep(1.5)  # The proxy looks once a second, and gives a probe 5 s.
+            connection.sendall(b"HTTP/1.1 200 OK\r\n%sContent-Length: 0\r\n\r\n" % (b"X-Copse-Quorum: false\r\n" * (state == "sick")))
+            self.answered += 1
+
+    def answers(self, probes):
+        total = self.answered + probes
+        wait_for(lambda: self.answered >= total, "the member is not probed")
+
+
+@contextlib.contextmanager
+def waiting_at(*states, requests=(RENEWAL,)):
+    """A proxy, its members in the order in which it asks them, and the connections of `requests`, which wait at the first member."""
+    with contextlib.ExitStack() as stack:
+        fakes = [stack.enter_context(ProbedMember()) for _ in states]
+        fakes[0].urls = [fake.url for fake in fakes]
+        p = proxy_of(stack.enter_context(Cluster(0)), "--initial-cluster", "m=" + fakes[0].url)
+        p.knows(fakes)
+        order = order_of(p)
+        fakes.sort(key=lambda fake: order.index(fake.url))
+        clients = [stack.enter_context(p.connect()) for _ in requests]
+        for client, request in zip(clients, requests):
+            client.sendall(request)
+        wait_for(lambda: sum(not is_probe(x) for x in fakes[0].got) == len(requests), "the requests do not arrive")
+        for fake, state in reversed(list(zip(fakes, states))):
+            fake.state = state
+        yield p, fakes, clients
+
+
+def test_a_late_renewal_and_a_late_probe_end_the_use_of_a_member():
+    with waiting_at("slow", "well") as (p, (slow, well), _):
+        wait_for(lambda: order_of(p) == [well.url, slow.url], "the order stays")
+
+
+def test_a_late_renewal_alone_does_not_count_against_a_member():
+    """The member may be waiting for an election. That also holds if the client gives up."""
+    with waiting_at("well", "well") as (p, (first, _), (client,)):
+        first.answers(3)
+        assert order_of(p)[0] == first.url
+        client.close()
+        wait_for(lambda: first.given_up, "the member does not learn that the client has left")
+        assert order_of(p)[0] == first.url
+
+
+def test_a_late_probe_does_not_count_with_other_slow_requests():
+    """On another member, a client could miss its own write."""
+    requests = [RENEWAL.replace(b"leases", b"keys"), RENEWAL.replace(b"PUT", b"POST"), RENEWAL.replace(b"PUT", b"DELETE")]
+    with waiting_at("slow", "well", requests=requests) as (p, (slow, _), _):
+        slow.answers(1)
+        assert order_of(p)[0] == slow.url
+
+
+def test_a_late_renewal_starts_no_probe_of_the_only_member():
+    """A failed probe would leave no endpoint. The proxy ends the abandoned watch only after it has looked at both requests twice."""
+    with waiting_at("closing", requests=(RENEWAL, b"GET /v2/keys/a?wait=true HTTP/1.1\r\nHost: x\r\n\r\n")) as (p, (only,), (_, watch)):
+        watch.shutdown(socket.SHUT_WR)
+        assert watch.recv(1) == b""
+        assert order_of(p) == [only.url] and not any(map(is_probe, only.got))
+
+
+def test_a_sick_member_is_not_left_for_a_frozen_one():
+    """A follower is sick until the frozen leader has been replaced."""
+    with waiting_at("sick", "silent", "well") as (p, (follower, leader, third), _):
+        wait_for(lambda: leader.got, "the next member is not probed")
+        follower.state = "well"
+        assert order_of(p)[0] == follower.url
+        p.logs("proxy.member_frozen url=" + leader.url)
+        follower.answers(1)
+        assert order_of(p)[0] == follower.url
+        follower.state = "sick"
+        wait_for(lambda: order_of(p)[0] == third.url, "the proxy does not get past the frozen member")
+
+
+def test_a_sick_member_is_left_for_the_next_that_is_well():
+    for states, chosen in (("well", "well"), 1), (("sick", "well"), 2), (("closing", "well"), 2), (("sick", "closing"), 0):
+        with waiting_at("sick", *states) as (p, fakes, _):
+            fakes[0].answers(3 if chosen == 1 else 2)  # It is probed again only after the search.
+            assert order_of(p)[0] == fakes[chosen].url, states
+
+
+def test_a_lock_outlasts_a_frozen_member():
+    """The job freezes the proxy's member, and runs for longer than it may without a renewal."""
+    with Cluster(3, *FAST) as g:
+        g.start()
+        members = {m.url: m for m in g.all}
+        p = proxy_of(g)
+        p.knows(members.values())
+        p.insist("/a", "1")
+        pid = members[order_of(p)[0]].process.pid
+        result = copse("--no-sync", "--endpoints", p.url, "lock", "--ttl", "15", "/l", "--", "sh", "-c", "kill -STOP %d; sleep 11" % pid)
+        assert result[0] == 0, result
+
+
 class UnreadBodies(FakeMember):
     """ANSWER gets the socket of each write, of which nothing has been read."""
 
