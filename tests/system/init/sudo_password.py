@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick
-"""Pastes the recipe of doc/operate.md for a sudo that asks for a password into bash, and into zsh if that is installed.
+"""Pastes the recipe of doc/operate-rare.md for a sudo that asks for a password into bash, and into zsh if that is installed.
 Scripts stand in for ssh and sudo, and record all that they see except sudo's password."""
 import os
 import pathlib
@@ -14,7 +14,7 @@ from lib.member import environment
 from lib.page import marked_block
 from lib.procedure import Manual, printed_commands
 
-RECIPE = marked_block(Manual().pages["operate.md"], "tests/system/init/sudo_password.py")
+RECIPE = marked_block(Manual().pages["operate-rare.md"], "tests/system/init/sudo_password.py")
 PASSWORD = ' -n Secret7 \\n "$x" %s * '
 SHELLS = [shell for shell in (["bash", "-O", "expand_aliases"], ["zsh", "-f"]) if shutil.which(shell[0])]
 RECORD = '#!/bin/sh\n{ printf "%s\\n" "$*"; env; } >>seen\n'
