@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import glob
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -12,9 +13,11 @@ import sys
 import tempfile
 
 from lib import page
+from lib.background import Background
 from lib.client import Client
 from lib.harness import PATIENCE_S, Skipped, run, wait_for
-from lib.member import Member
+from lib.member import Member, environment
+from system.init.initialized import Prod
 
 TOP = os.environ["TOP_SRCDIR"]
 DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [
@@ -22,6 +25,17 @@ DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [
                                    "src/storage/disk/README.md", "examples/deliver-from-git/README.md")]
 OWN_SERVERS = "<!-- starts its own servers -->"
 OWN_MACHINES = "<!-- runs on machines of its own -->"  # tests/system/week types it
+# Runs double.py of programs.md, and writes its key between its first read and its write.
+OVERTAKEN = """import store
+real = store.call
+values = [5]
+def overtake(method, path, **form):
+    if method == "PUT" and values:
+        real("PUT", path, value=values.pop())
+    return real(method, path, **form)
+store.call = overtake
+import double
+"""
 
 
 def read(path):
@@ -140,6 +154,70 @@ def test_pages_give_what_they_say():
             print("%s:%d: $ %s\n%s--- instead of\n%s" % (path, step.line, step.command, output, step.output))
         assert not wrong, "%s: %d commands print something else" % (path, len(wrong))
     assert seen > 8
+
+
+def type_steps(steps, directory, **variables):
+    """Returns the environment in which they have run, which has a patient copse."""
+    page.write_patient_copse(os.path.join(directory, "copse"))
+    env = environment(PATH=directory + ":" + os.environ["PATH"], **variables)
+    outputs, ended = page.outputs_of(steps, directory, env, page.SamePorts(), PATIENCE_S)
+    assert ended and not page.wrong_steps(steps, outputs), outputs
+    return env
+
+
+def test_the_programs_work_with_tls_and_a_login():
+    """run_page() gives them a server that has neither."""
+    with Prod() as prod:
+        (member,) = prod.init("m1")
+        member.start()
+        prod.says("copse ls --quorum / && echo logged in", "logged in")
+        type_steps([page.Step(0, ". prod/admin/env"), *page.steps_of(read(os.path.join(TOP, "doc", "programs.md")))], prod.top)
+        for without, error in ("COPSE_CLIENT_CA_FILE", "CERTIFICATE_VERIFY_FAILED"), ("COPSE_USERNAME", "HTTP Error 401"):
+            assert error in prod.shell("env -u %s python3 double.py" % without).stderr
+
+        pathlib.Path(prod.top, "overtaken.py").write_text(OVERTAKEN, "ascii")
+        assert prod.shell("python3 overtaken.py && copse get /app/workers").stdout == "10\n"
+
+        with Background(["sh", "-c", ". prod/admin/env && exec python3 cache.py"], cwd=prod.top) as cache:
+            def changes_to(command, keys):
+                assert prod.shell(command).returncode == 0
+                wait_for(lambda: re.findall(r"^{.*", cache.text(), re.M)[-1:] == [str(keys)], "the cache is not %s" % keys)
+
+            changes_to("true", {"/app/workers": "10"})
+            changes_to("copse set /app/work/a 1", {"/app/workers": "10", "/app/work/a": "1"})
+            changes_to("copse rm -r /app/work", {"/app/workers": "10"})
+            member.stop()
+            cache.says("retrying")
+            member.start()
+            changes_to("copse set /app/workers 1", {"/app/workers": "1"})
+            assert "{}" not in cache.text()
+            changes_to("copse setdir /app/workers", {})
+            changes_to("copse set /app/brief 1", {"/app/brief": "1"})
+            changes_to("copse set --ttl 1 /app/brief 1", {})
+
+
+def test_two_commands_run_at_a_time_and_a_third_waits():
+    (save,) = [step for step in page.steps_of(read(os.path.join(TOP, "doc", "locks.md"))) if step.command.endswith(">two-at-a-time")]
+    save.command = save.command.replace("copse lock", "copse lock --ttl 10m")  # a stall must not cost the lock
+    with Member() as member, contextlib.ExitStack() as stack:
+        env = type_steps([save], member.dir, COPSE_ENDPOINTS=member.url)
+
+        def job():
+            """It ends with its input. Its shell traces each pause."""
+            started = stack.enter_context(Background(["sh", "-x", "two-at-a-time", "sh", "-c", "echo job $((6 * 7)); cat; exit 3"],
+                                                     cwd=member.dir, env=env, stdin=subprocess.PIPE))
+            stack.callback(started.stdin.close)
+            return started
+
+        first, second = job(), job()
+        first.says("job 42")
+        second.says("job 42")
+        third = job()
+        third.says("+ sleep")
+        assert "job 42" not in third.text()
+        for ending in second, third, first:
+            ending.stdin.close()
+            assert ending.ended() == 3 and ending.text().count("job 42") == 1
 
 
 def test_jq_reads_a_snapshot():
