@@ -118,6 +118,7 @@ def test_help():
         Row("rm --help", 0, "allow KEY to be...  --force, -f ..." + options, "(if it is a directory)\n   --with-value"),
         Row("help member", 0, "\ncommands:\n  list ..." + options, "NAME:"),
         Row("member add -h", 0, "usage: copse member add NAME PEER-URL\n\nexample:\n", "<name> <peerURL>"),
+        Row("service continue-alone -h", 0, "usage: copse service continue-alone [options] --without HOSTS\n", "] --without HOSTS"),
         Row("help options", 0, "\n  --output, -o FORMAT ...(default simple)", "No help topic", 3),
         Row("help serve", 0, '(default "default")', "No help topic", 3),
         Row("help pull", 0, "\nwhat to read:\n  --layer [NAME=]KEY ", "\nWHAT TO READ:\n"),
