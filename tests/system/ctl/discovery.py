@@ -61,6 +61,19 @@ def test_discovered_over_tls(scratch, names):
             assert (got.returncode == 0) == (name == "host"), (name, got)
 
 
+def test_a_typed_server_needs_its_own_certificate_beside_an_exported_domain(scratch, names):
+    """The domain of the variable must neither lock the typed server out, nor vouch for it."""
+    scratch = tempfile.mkdtemp(dir=scratch)
+    authority = certificates(scratch)
+    for name in "domain", "host":
+        with MockMember(tls=("%s/%s/server.pem" % (scratch, name), "%s/%s/server-key.pem" % (scratch, name))) as server:
+            names.records = {"_etcd-client-ssl._tcp.example.test": [(server.port, "m1.example.test")]}
+            for typed, trusts in (["--endpoints", "https://m1.example.test:%d" % server.port], "host"), ([], "domain"):
+                got = run("--no-sync", "--ca-file", authority, *typed, "get", "/k", COPSE_DISCOVERY_SRV="example.test")
+                is_right = got.stdout == "v\n" if name == trusts else got.returncode != 0 and "certificate is valid for " in got.stderr
+                assert "ETCDCTL" in os.environ or is_right, (name, typed, got)
+
+
 def test_advice_reaches_the_discovered_cluster(_, names):
     with Member() as m, Shell() as shell:
         names.records = {"_etcd-client._tcp.example.test": [(m.port, "m1.example.test")]}
