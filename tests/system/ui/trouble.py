@@ -27,6 +27,13 @@ HOLD = """await new Promise(resolve => {
     const earlier = window.goOn;
     window.goOn = () => { earlier?.(); resolve(); };
 });"""
+# The page's limits of 30 s end only when endTimeLimits() is called.
+OWN_TIME_LIMITS = """{
+    const [set, clear, limits] = [setTimeout, clearTimeout, new Set()];
+    window.setTimeout = (call, ms, ...rest) => (ms === 30000 ? (limits.add(call), call) : set(call, ms, ...rest));
+    window.clearTimeout = timer => limits.delete(timer) || clear(timer);
+    window.endTimeLimits = () => [...limits].forEach(call => call());
+}"""
 
 
 def test_a_tab_is_shown_while_it_loads():
@@ -322,6 +329,24 @@ def test_each_failed_request_is_told_in_plain_words():
             go(page, "machines")
             page.run("window.fail = () => new Response('<h1>Log in</h1>')")
             page.wait_text("The reports cannot be read. The response is not that of copse.")
+
+
+def test_a_silent_stream_is_opened_again():
+    """As behind a balancer: other requests are answered, but the time for the next line passes, and then that for the next head."""
+    with Member() as server:
+        put(server, "/k", "1")
+        with Tab(server) as page:
+            page.command("Page.addScriptToEvaluateOnNewDocument", source=OWN_TIME_LIMITS)
+            change_requests(page, "/watch", """
+                window.streams = (window.streams ?? 0) + 1;
+                if (window.streams === 2) await new Promise((_, reject) => { options.signal.onabort = () => reject(options.signal.reason); });""")
+            page.wait("window.streams === 1 && !document.getElementById('live').hidden")
+            page.run("endTimeLimits()")
+            page.wait("window.streams === 2 && document.getElementById('live').hidden")
+            put(server, "/k2", "2")
+            page.run("endTimeLimits()")
+            page.wait("window.streams === 3 && !document.getElementById('live').hidden")
+            page.wait_text("k2")
 
 
 def test_a_stopped_server_and_a_changed_file_are_told_in_plain_words():
