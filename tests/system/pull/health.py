@@ -351,6 +351,10 @@ def test_settings_come_from_a_file():
         refuses("key: /web\n", "web.yaml: dest is missing")
         refuses("check:\n", 'web.yaml:1: "check" is empty')
         refuses("check: [a, b]\n", "takes one value")
+        for text in "mode:\n  '*.sh': 755\n", "layer: {db: /db}\n", "live:\n  - up: /up\n":
+            refuses(text, "takes a list, not a map; write each NAME: VALUE as - 'NAME=VALUE'")
+        for text in "layer: {host}\n", "mode: {}\n", "live: [[a]]\n", "check: {a: b}\n":
+            refuses(text, "put quotes around")
         refuses("bake: soon\n", "web.yaml:1: --bake takes a time")
         refuses("key: /a\nkey: /b\n", "web.yaml:2")
         refuses("- key\n", "NAME: VALUE")
