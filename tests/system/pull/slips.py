@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick address
-"""Commands that work, but not as the user has meant. People get a warning, but jobs of cron and the name etcdctl do not."""
+"""Commands that work, but not as the user has meant. People get a warning, but the name etcdctl and repeated jobs do not."""
 import os
 import subprocess
 import sys
@@ -108,6 +108,8 @@ def test_a_new_directory_with_the_name_of_a_document():
             assert warnings(m, "pull", *words.split()) == "", words
         assert warnings(m, "pull", "--check", "false", "/web", "refused.yaml", status=6) == ""
         assert warnings(m, "pull", "/web", "etcdctl.yaml", as_etcdctl=True) == ""
+        assert "--format" in m.ctl("pull", "/web", "cron.yaml").stderr
+        m.store({"port": "82"})
         assert m.ctl("pull", "/web", "cron.yaml").stderr == ""
 
 
