@@ -1,0 +1,47 @@
+#!/usr/bin/env python3
+# suites: quick address
+"""--diff shows the changed lines in the dry runs of push, import, cp, mv and rollback, also without a terminal."""
+import json
+import sys
+
+from lib.harness import run
+from lib.member import Member
+from system.push.pushing import push, save
+
+COMMENT = "# " + "x" * 80 + "\n"
+OLD, NEW = COMMENT + "workers: 4\n", COMMENT + "workers: 8\n"
+
+
+def words_of_lines(done):
+    return [line.split() for line in done.stdout.splitlines()]
+
+
+def test_each_command_shows_the_changed_line():
+    with Member() as m:
+        m.ctl("history", "--keep", "1d", "/web")
+        for key, value in ("/new", NEW), ("/web/conf", NEW), ("/web/conf", OLD):
+            m.ctl("set", key, input=value)
+        index = m.index()
+        line = json.dumps({"key": "/web/conf", "value": NEW}) + "\n"
+        for command, *words in (("push", save(m, "conf", NEW), "/web/conf"), ("import", save(m, "lines", line)), ("rollback", "/web"),
+                                ("cp", "--replace", "/new", "/web/conf"), ("mv", "--replace", "/new", "/web/conf")):
+            assert "workers" not in m.ctl(command, "--dry-run", *words).stdout, command
+            shown = words_of_lines(m.ctl(command, "--dry-run", "--diff", *words))
+            assert [line for line in shown if "workers:" in line or "#" in line] == [["-", "workers:", "4"], ["+", "workers:", "8"]], command
+            assert "--diff needs --dry-run" in m.ctl(command, "--diff", *words, status=1).stderr
+        assert m.index() == index
+
+
+def test_what_gets_lines_of_its_own():
+    with Member() as m:
+        push(m, {"gone": OLD, "lines": "a\nb\n", "long": "x" * 81, "short": "1"})
+        wanted = {"lines": "a\nc\n", "long": "y", "new": "n" * 81, "short": "s" * 80}
+        assert words_of_lines(push(m, wanted, "--delete", "--dry-run", "--diff")) == [
+            ["-", "/web/gone"], ["~", "/web/lines"], ["-", "b"], ["+", "c"], ["~", "/web/long"], ["-", "x" * 81], ["+", "y"],
+            ["+", "/web/new"], ["+", "n" * 81], ["~", "/web/short", '"1"', "->", '"%s"' % ("s" * 80)]]
+        assert {len(line) for line in words_of_lines(push(m, wanted, "--dry-run", "--diff", "--keys"))} == {2}
+        assert m.ctl("push", "--dry-run", "--diff", save(m, "binary", b"\xff" * 81), "/binary").stdout == "+ /binary (81 bytes)\n"
+
+
+if __name__ == "__main__":
+    sys.exit(run(jobs=2))
