@@ -184,8 +184,12 @@ def test_after_tls_was_added(lan):
 
 def test_a_server_for_one_host_is_complete_and_survives_the_loss_of_its_host(lan):
     reader = Reader(lan)
-    for name in "start-server", "set-password", "cron-job-plain", "backup-timer-local", "copy-backups":
-        reader.follow(name)
+    for name in "start-server", "set-password", "cron-job-plain", "backup-timer-local", "backup-timer-local", "copy-backups":
+        reader.follow(name)  # the steps of the timer must work twice
+    backups = lan.top / "backups"
+    latest = (backups / "latest.jsonl").read_bytes()
+    assert len(list(backups.glob("*.jsonl"))) >= 3 and b'"file":"/motd"' in latest and b'{"event":' not in latest
+
     password = reader.must(M1, "cat root.password").strip()
     reader.reinstall(M1)
     reader.follow("replace-host", replacements={"COPSE_NAME=m1 COPSE_ADDRESS=10.0.0.1 ": "", **TODAY})
@@ -199,6 +203,15 @@ def test_a_shell_that_is_not_logged_in_replaces_no_settings(lan):
     reader.must(M1, "echo good >/etc/copse/backup.conf")
     assert "log in first" in reader.attempt(COMPUTER, reader.manual.steps("backup-timer")[1].blocks[0].command).stderr
     assert reader.must(M1, "cat /etc/copse/backup.conf") == "good\n"
+
+
+def test_a_fetched_password_replaces_none(lan):
+    reader = Reader(lan)
+    reader.must(M1, "echo old >root.password")
+    reader.must(COMPUTER, "echo new >root.password")
+    (step,) = reader.manual.steps("log-in-from-elsewhere")
+    reader.must(COMPUTER, "copse() { :; }\n" + with_stand_ins(step.blocks[0].command))
+    assert reader.must(COMPUTER, 'cat "$COPSE_PASSWORD_FILE"') == "new\n"
 
 
 def main():
