@@ -33,6 +33,13 @@ def test_a_revoked_permission_is_granted_again(near, far):
     assert "/app" in far.ctl("role", "get", "web").stdout
 
 
+def test_a_revoked_path_is_not_left_out_of_a_grant(near, far):
+    near.ctl("role", "add", "shop")
+    near.ctl("role", "grant", "--read", "--path", "/a", "shop")
+    assert after_a_missed_change(near, far, "role revoke --read --path /a shop", "role grant --read --path /a --path /b shop")[0] == 0
+    assert "/a\n" in far.ctl("role", "get", "shop").stdout
+
+
 def test_a_new_user_keeps_its_password(near, far):
     status, text = after_a_missed_change(near, far, "user add ci --generate", "user add ci --generate")
     assert status == 1 and "already exists" in text

@@ -69,14 +69,6 @@ def test_a_repeated_command():
         assert "last --health" in warnings(m, "register", "--health", "false", "--health", "true", status=1)
 
 
-def test_a_repeated_path():
-    with Machine() as m:
-        m.ctl("role", "add", "r")
-        for command in "grant", "revoke":
-            assert warnings(m, "role", command, "--read", "--path", "/a", "--path", "/b", "r") == \
-                "Warning: only the last --path counts. Run the command once for each.\n"
-
-
 def test_an_option_may_be_overridden():
     with Machine() as m:
         m.store({"a": "1"})
