@@ -92,13 +92,13 @@ TEST(nothing_stays_behind_after_a_success, .times = CP_COUNT(layouts))
             touch("wal/1.wal");
         looks_left = ++failing;
 
-        int rc = old_data_set_aside(h.data, h.wal, &has_moved, &e);
+        int rc = old_data_set_aside(h.data, h.wal, &has_moved, NULL, &e);
 
         has_failed = looks_left <= 0;
         looks_left = 0;
         if (rc != 0) {
             ck_assert(has_failed);
-            ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, &e), 0);
+            ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, NULL, &e), 0);
         }
         ck_assert(has_moved);
         ck_assert_uint_eq(count("data/member") + count("wal/*.wal"), 0);
@@ -116,7 +116,7 @@ TEST(a_host_without_data_has_nothing_to_move, .times = 2)
     bool has_moved = true;
 
     ck_assert(_i == 0 || rmdir("wal") == 0);
-    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, &e), 0);
+    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, NULL, &e), 0);
     ck_assert(!has_moved);
     ck_assert_uint_eq(count("*/old-*"), 0);
     host_end(&h);
@@ -128,11 +128,12 @@ TEST(a_log_in_the_data_directory_moves_with_it, .times = 2)
     struct err e;
     bool has_moved = true;
 
-    ck_assert(old_data_set_aside(h.data, NULL, &has_moved, &e) == 0 && !has_moved);
+    ck_assert(old_data_set_aside(h.data, NULL, &has_moved, NULL, &e) == 0 && !has_moved);
     ck_assert(mkdir("data/member", 0700) == 0 && mkdir("data/member/wal", 0700) == 0);
     touch("data/member/wal/1.wal");
     /* It may be there although the settings name another directory. */
-    ck_assert(old_data_set_aside(h.data, _i == 0 ? NULL : h.wal, &has_moved, &e) == 0 && has_moved);
+    ck_assert(old_data_set_aside(h.data, _i == 0 ? NULL : h.wal, &has_moved, NULL, &e) == 0 &&
+              has_moved);
     ck_assert_uint_eq(count("data/old-*/member/wal/1.wal"), 1);
     host_end(&h);
 }
@@ -145,7 +146,7 @@ TEST(old_data_without_its_link_gets_one)
 
     ck_assert_int_eq(mkdir("data/member", 0700), 0);
     touch("wal/1.wal");
-    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, &e), 0);
+    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, NULL, &e), 0);
     ck_assert_uint_eq(count("data/old-*/member/wal/1.wal"), 1);
     host_end(&h);
 }
@@ -189,7 +190,7 @@ TEST(old_data_shares_no_directory_with_earlier_data, .times = 3)
         mem_free(place);
     }
     ck_assert_int_eq(mkdir("data/member", 0700), 0);
-    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, &e), 0);
+    ck_assert_int_eq(old_data_set_aside(h.data, h.wal, &has_moved, NULL, &e), 0);
     ck_assert_uint_eq(count("*/old-*"), TAKEN_S + 2);
     host_end(&h);
 }
