@@ -160,7 +160,7 @@ def the_check_of_the_settings_shows_mistakes() -> None:
     """The operator overlooks the lines with `export`, and then leaves etcd's data directory in the settings."""
     careless = Operator(run, ["m2"], BY_VARIABLES)
     printed = careless.type(MOVE, COPY_SETTINGS, CHECK_SETTINGS)
-    assert "data-dir: /var/lib/copse\n" in printed and "cert-file" not in printed and "#" not in printed, printed
+    assert "data-dir: /var/lib/copse  #" in printed and "cert-file" not in printed, printed
     write("m2", "/etc/default/copse", "ETCD_DATA_DIR=/var/lib/etcd/default\n")
     done = careless.attempt(MOVE, CHECK_SETTINGS)["m2"]
     assert done.returncode != 0 and "belongs to another user" in done.stdout and "chown" not in done.stdout, done
