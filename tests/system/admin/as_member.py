@@ -137,6 +137,17 @@ def test_the_advice_fits_a_single_server_and_a_cluster(c):
     assert founding_id(first) == founding_id(second)
 
 
+def test_earlier_data_in_the_way_is_kept(c):
+    single = unpack("log-3.4", c.name)
+    new, _ = c.restore("--as-member", single)
+    before, other = founding_id(new), pathlib.Path(c.new())
+    (other / "notes").mkdir(parents=True)
+    for directory, is_ours in (new, True), (single, False), (other, False):
+        done = copse("restore", "--as-member", single, "--data-dir", str(directory), status=2)
+        assert done.stdout == "" and "is not empty" in done.stderr and ("copse service set-aside" in done.stderr) == is_ours, done
+    assert founding_id(new) == before
+
+
 def test_wrong_options_are_refused(c):
     for option in "--name", "--initial-cluster", "--initial-cluster-token", "--initial-advertise-peer-urls":
         assert "remove " + option + "\n" in c.refusal("--as-member", c.m1, option, "x", status=2)
