@@ -300,7 +300,7 @@ def test_a_late_probe_does_not_count_with_other_slow_requests():
     """On another member, a client could miss its own write."""
     requests = [RENEWAL.replace(b"leases", b"keys"), RENEWAL.replace(b"PUT", b"POST"), RENEWAL.replace(b"PUT", b"DELETE")]
     with waiting_at("slow", "well", requests=requests) as (p, (slow, _), _):
-        slow.answers(1)
+        slow.answers(2)
         assert order_of(p)[0] == slow.url
 
 
@@ -328,8 +328,11 @@ def test_a_sick_member_is_not_left_for_a_frozen_one():
 def test_a_sick_member_is_left_for_the_next_that_is_well():
     for states, chosen in (("well", "well"), 1), (("sick", "well"), 2), (("closing", "well"), 2), (("sick", "closing"), 0):
         with waiting_at("sick", *states) as (p, fakes, _):
-            fakes[0].answers(3 if chosen == 1 else 2)  # It is probed again only after the search.
+            fakes[0].answers(2)  # It is probed again only after the search.
             assert order_of(p)[0] == fakes[chosen].url, states
+            if chosen == 1:  # More news of the sick member moves no request to the third.
+                fakes[0].answers(1)
+                assert order_of(p)[0] == fakes[1].url
 
 
 def test_a_lock_outlasts_a_frozen_member():
