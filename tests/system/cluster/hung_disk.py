@@ -42,6 +42,7 @@ def test_a_hung_disk_is_reported_until_it_moves():
             first.insist("/k", "1")
             hung.logs("wal.hangs")
             wait_for(lambda: shows("2 of 3 members up; one more failure", "m3 stores no writes"), "status does not name the disk")
+            assert "the others are too few" in first.ctl("member", "remove", second.name, status=1).stderr
             assert [hung.ask("GET", path).status for path in ("/health", "/readyz", "/livez")] == [503, 503, 200]
             assert "\ncopse_healthy 0\n" in hung.ask("GET", "/metrics").text
         hung.wait_healthy()

@@ -204,6 +204,36 @@ TEST(strict, .times = CP_COUNT(strict_rows))
     api_reply_fini(&r);
 }
 
+static const struct {
+    struct member_status status;
+    bool counts;
+} ailing_rows[] = {
+    {{.reach = MEMBER_UP, .has_report = true}, true},
+    {{.reach = MEMBER_UP, .has_report = true, .report.troubles = TROUBLE_LOG_GONE}, true},
+    {{.reach = MEMBER_UP, .has_report = true, .report.troubles = TROUBLE_DISK_HANGS}, false},
+    {{.reach = MEMBER_UP, .has_report = true, .report.log_full = true}, false},
+    {{.reach = MEMBER_UP, .report.log_full = true}, true}, /* the report is of an earlier stream */
+    {{.reach = MEMBER_UNREACHABLE}, false},                /* connected, but frozen */
+};
+
+/* The ailing member itself can always be removed. */
+TEST(a_removal_counts_only_on_members_that_store_writes, .times = CP_COUNT(ailing_rows))
+{
+    struct streams streams = {{9, 9}};
+    api.strict_reconfig = true;
+    api.connected_ns = connected_ns;
+    api.peers = &streams;
+    populate(2, 2);
+    engine.own_status = ailing_rows[_i].status;
+    bool counts = ailing_rows[_i].counts;
+    struct api_reply r = ask(V2_M_DELETE, "/v2/members/1", NULL, NULL);
+    ck_assert_int_eq(r.status, counts ? 204 : 500);
+    api_reply_fini(&r);
+    r = ask(V2_M_DELETE, "/v2/members/" ID, NULL, NULL);
+    ck_assert_int_eq(r.status, 204);
+    api_reply_fini(&r);
+}
+
 TEST(for_peers)
 {
     struct buf b = {0};
