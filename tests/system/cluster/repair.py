@@ -99,7 +99,7 @@ def test_without_a_leader_no_change_of_members_is_advised():
         m1, m2, m3 = c.all
         c.start()
         m3.kill()
-        status_says(m1, "If it is lost: copse member remove")
+        status_says(m1, 'If it is lost, follow "Replace a member" in repair.md. To do without it: copse member remove')
         m2.kill()
         assert "member remove" not in status_says(m1, "no leader")
 
