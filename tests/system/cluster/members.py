@@ -228,6 +228,7 @@ def test_strict():
         assert (response.status, response.text) == (500, '{"message":"unhealthy cluster: a member is not connected (--strict-reconfig-check)"}'), (response.status, response.text)
         code, text = ctl(a, "--no-sync", "member", "add", "c", new)
         assert code == 1 and "answers: unhealthy cluster: a member is not connected" in text, text
+        assert "`copse status` shows the state of each member" in text and "begin with: " in text, text
         assert "not connected" in a.log(), a.log()
         g.start(b)
         # after 5 s with each other it is allowed
