@@ -58,6 +58,12 @@ bool peer_link_has_urls(const struct peer_link *l, const struct wire_peer *peer)
     return true;
 }
 
+/* A link is up before it ceases to be bridged, so this order leaves no gap. */
+bool peer_link_is_connected(const struct peer_link *l)
+{
+    return atomic_load(&l->is_bridged) || atomic_load(&l->up);
+}
+
 #define LOADING_MS 30000
 
 void peer_link_delivered(struct peer_link *l, const struct sent_snapshot *s, uint64_t now_ms)
@@ -170,6 +176,16 @@ void peer_link_queue(struct peer_link *l, struct frame *f)
     pthread_mutex_unlock(&l->lock);
 }
 
+void peer_link_pass_frames(struct peer_link *from, struct peer_link *to)
+{
+    while (from->frames.first != NULL) {
+        struct frame *f = take(from);
+
+        atomic_fetch_add_explicit(&to->waiting, frame_bytes(f), memory_order_relaxed);
+        peer_link_queue(to, f);
+    }
+}
+
 bool peer_link_is_idle(struct peer_link *l)
 {
     pthread_mutex_lock(&l->lock);
@@ -197,7 +213,9 @@ size_t peer_link_read(void *link, char *bytes, size_t n)
 {
     struct peer_link *l = link;
 
-    if (l->socket >= 0 || is_idle(l)) {
+    if (l->ends_ms != 0 && peer_link_is_idle(l))
+        return 0;
+    if (l->socket >= 0 || l->former != NULL || is_idle(l)) {
         l->starved = true;
         return CURL_READFUNC_PAUSE;
     }

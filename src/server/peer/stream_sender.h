@@ -26,7 +26,8 @@ void stream_sender_probe(struct stream_sender *n, uint64_t id);
 void stream_sender_call_back(struct stream_sender *n, uint64_t id);
 /* Engine thread. See `introduce` in struct wire. */
 void stream_sender_introduce(struct stream_sender *n, const struct wire_peer *self, uint64_t index);
-/* Engine thread. Takes a reference to the link, and gives it back after stream_sender_drop. */
+/* Engine thread. Takes a reference to the link, and gives it back after stream_sender_drop. A
+ * link replaces any other to the same peer, which must then not be dropped. */
 void stream_sender_add(struct stream_sender *n, struct peer_link *l);
 void stream_sender_drop(struct stream_sender *n, struct peer_link *l);
 /* False: too much waits already. Takes F. */

@@ -109,6 +109,7 @@ TEST(members_speak_over_tls)
     node_take_run(&b, 1, 0, 2000);
     node_send(&a, 2, frame_sized(1, 2, 3000000));
     frame_free(node_take(&b));
+    node_switch_urls_under_load(&a, &b);
     node_fini(&a);
     node_fini(&b);
     tls_free(ta);
