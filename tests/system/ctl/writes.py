@@ -101,7 +101,9 @@ def test_member_is_down():
     why = "unhealthy cluster: a member is not connected"
     with MockMember((500, '{"message":"%s"}' % why)) as one, MockMember(one.response, one.seen) as two:
         got = run("member add m http://127.0.0.1:1", "--no-sync", "--endpoints", one.url + "," + two.url)
-        assert (got.returncode, got.stderr.partition(" answers: ")[2], len(one.seen)) == (1, why + "\n", 1), (got, one.seen)
+        reason, advice, start = got.stderr.partition(" answers: ")[2].splitlines()
+        assert (got.returncode, reason, len(one.seen)) == (1, why, 1), (got, one.seen)
+        assert advice.startswith("`copse status` shows") and one.url in start, got
 
 
 def test_unreachable_endpoint():
