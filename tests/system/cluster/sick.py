@@ -19,7 +19,7 @@ from lib.loader import LAUNCHER
 
 ROWS = {"%s_%s" % (role, way): (way, role) for way in WAYS for role in ("follower", "leader")}
 USUAL_ROWS = ["follower_disk_full", "follower_disk_long_full", "follower_disk_hung", "follower_cut_off", "follower_cannot_call",
-              "follower_slow_link", "leader_disk_full", "leader_cut_off"]
+              "follower_slow_link", "follower_frozen", "leader_disk_full", "leader_cut_off"]
 
 # The cells that are not met: patterns for the row and the cell, and the reason.
 NOT_MET = [
@@ -29,6 +29,8 @@ NOT_MET = [
      "The member waits 7 s for a leader, as etcd does. They give up before that, or stay after its error."),
     (".*_(disk_hung|cannot_call|cannot_be_called|slow_link|frozen)", "(etcdctl|python-etcd) writes once",
      "They repeat a write that has got no response, though the member may have forwarded it."),
+    (".*_cannot_call|leader_disk_hung", "lock-by-proxy",
+     "The member answers the proxy's probes, and notices that it is sick too late for a lock with the default TTL."),
     (".*_frozen", "etcdctl-5s (reads|writes)", "It spends all its time on the first member."),
 ]
 

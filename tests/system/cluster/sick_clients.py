@@ -23,7 +23,6 @@ from lib.member import environment
 # In seconds after the fault, or after the member has noticed it: see SlowFollowerClients.
 SETTLED_S = 30  # new requests must succeed from here on
 OBSERVED_S = 42  # no more requests are begun
-CAUGHT_UP_S = 60  # running watches have shown a new value
 
 OLD_S = 15  # a value is old if it was replaced so long ago
 GIVE_UP_S = 10  # for the clients that would wait for a minute or for ever
@@ -88,9 +87,15 @@ class Clients:
         self.add_curl("proxy", site.proxy())
         self.add_curl("haproxy", site.haproxy())
         self.add_python_etcd()
-        self.add_watch("watch", [*copse, "watch", "--forever", "/clock"], Background.text)
+        # Without --no-sync, a command would bypass the proxy. Watches and the lock do not share a proxy with other clients, whose
+        # requests would lead it away from the sick member.
+        by_proxy = [copse[0], "--no-sync", "--endpoints"]
+        for suffix, words in ("", copse), (" by proxy", [*by_proxy, site.proxy()]):
+            self.add_watch("watch" + suffix, [*words, "watch", "--forever", "/clock"], Background.text)
+            self.add_watch("exec-watch" + suffix, [*words, "exec-watch", "/clock", "--", "printenv", "ETCD_WATCH_VALUE"], Background.text)
         if not site.is_etcd:  # these commands do not work with etcd
             self.add_lease("lock", [*copse, "lock", "/lock", "--", "sleep", "1000"])
+            self.add_lease("lock-by-proxy", [*by_proxy, site.proxy(), "lock", "/lock-by-proxy", "--", "sleep", "1000"])
             self.add_lease("register", [*copse, "register", "/register", "up"])
             file = site.top / "pulled"
             self.add_watch("pull", [*copse, "pull", "--watch", "/clock", file], lambda _: file.read_text() if file.exists() else "")
@@ -186,21 +191,24 @@ class Clients:
         self.add_reader_and_writer("python-etcd", lambda key: reader.read(key).value, lambda key, value: writer.write(key, value, append=True))
 
     def start_at_sick_member(self, words, request, has_begun):
-        """A command that keeps running draws its member, so it is restarted until the REQUEST, a pattern, goes to the sick one."""
+        """A command that keeps running draws its member, so it is restarted until the REQUEST, a pattern, goes to the sick one.
+        With --no-sync, it stays at its proxy, which uses the sick member."""
         while True:
             with contextlib.ExitStack() as stack:
                 command = stack.enter_context(Background([words[0], "--debug", *words[1:]]))
                 wait_for(lambda: has_begun(command), "%s does not begin" % words)
-                if self.site.sick.url in wait_for(lambda: re.findall("curl .*%s.*\n" % request, command.text()), "no " + request)[-1]:
+                last = wait_for(lambda: re.findall("curl .*%s.*\n" % request, command.text()), "no " + request)[-1]
+                if "--no-sync" in words or self.site.sick.url in last:
                     self.site.push(stack.pop_all())
                     return command
 
     def add_watch(self, name, words, text_of):
-        """text_of(PROCESS) returns what it has delivered."""
+        """text_of(PROCESS) returns what it has delivered. That must be as new as what a reader gets, because a watch that falls behind
+        the event history misses deletions."""
         def newest(watch):
             return max(map(float, re.findall(r"^[\d.]+$", text_of(watch), re.M)), default=0)
         watch = self.start_at_sick_member(words, "clock", newest)
-        self.cells[name] = lambda: wait_for(lambda: newest(watch) > self.fault_at + SETTLED_S, "a new value", CAUGHT_UP_S - self.age_s())
+        self.add_reader(name, lambda: newest(watch))
 
     def add_lease(self, name, words):
         holder = self.start_at_sick_member(words, "PUT", lambda _: self.committed("/" + name))
