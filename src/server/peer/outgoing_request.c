@@ -98,6 +98,23 @@ void outgoing_request_body(struct outgoing_request *d, int64_t bytes, outgoing_r
     }
 }
 
+void outgoing_request_init_check(struct outgoing_request *d, const struct peer_conf *by,
+                                 const char *url)
+{
+    *d = (struct outgoing_request){.accepted = false};
+    call_init(&d->call, &by->trust, url, "/members", REPLY_BYTES);
+    curl_easy_setopt(d->call.easy, CURLOPT_CONNECTTIMEOUT_MS, REQUEST_CONNECT_MS);
+    curl_easy_setopt(d->call.easy, CURLOPT_TIMEOUT_MS, REQUEST_CONNECT_MS + REQUEST_ACCEPT_MS);
+}
+
+/* The body may have been cut off, which does not matter. */
+bool outgoing_request_has_found_cluster(const struct outgoing_request *d,
+                                        const struct peer_conf *by)
+{
+    return call_status(&d->call) == 200 &&
+           call_header_number(&d->call, "X-Etcd-Cluster-Id", 16) == by->cluster_id;
+}
+
 int outgoing_request_socket(const struct outgoing_request *d)
 {
     for (unsigned i = 0; i < d->n_sockets && i < REQUEST_SOCKETS; i++) {

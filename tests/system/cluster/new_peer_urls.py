@@ -8,12 +8,22 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import copse
+from lib.mock import Mock
 from lib.ports import refusing_port
 from lib.released_program import released_program
 from system.cluster.joining import certificates
 
 STEADY = "--election-timeout", "5000"  # the leader must stay on a busy machine
 STILL_CONNECTED = "%s is still connected, but cannot be reached at its new peer URL %s\n"
+
+
+class WebServer(Mock):
+    keeps_connections = True
+
+    def answer(self, request):
+        if request.command == "POST":
+            request.rfile.read()
+        request.reply(200, "welcome")
 
 
 def wrong_url():
@@ -85,15 +95,16 @@ def test_all_members_get_https_and_then_restart():
 
 
 def test_a_wrong_url_is_undone_while_a_member_is_down():
-    with Cluster(3, *STEADY) as c:
+    with Cluster(3, *STEADY) as c, WebServer() as stranger:
         c.start()
         is_well(c.all[0])
         leader = c.leader()
         follower, down = (m for m in c.all if m is not leader)
         assert down.stop() == 0
         for m, other in (follower, leader), (leader, follower):
-            for url in wrong_url(), wrong_url():
+            for url in wrong_url(), m.url, stranger.url:  # the last two say "100 Continue" to any request
                 assert update(other, m, url) == ""
+                other.logs("url=%s reason=" % url)
                 said = status_names(m, m, url)
                 m.put("/k", url)
                 other.put("/k", url)
