@@ -2,6 +2,7 @@
 # suites: quick address
 """--diff shows the changed lines in the dry runs of push, import, cp, mv and rollback, also without a terminal."""
 import json
+import re
 import sys
 
 from lib.harness import run
@@ -41,6 +42,18 @@ def test_what_gets_lines_of_its_own():
             ["+", "/web/new"], ["+", "n" * 81], ["~", "/web/short", '"1"', "->", '"%s"' % ("s" * 80)]]
         assert {len(line) for line in words_of_lines(push(m, wanted, "--dry-run", "--diff", "--keys"))} == {2}
         assert m.ctl("push", "--dry-run", "--diff", save(m, "binary", b"\xff" * 81), "/binary").stdout == "+ /binary (81 bytes)\n"
+
+
+def test_short_values_and_values_without_a_changed_line():
+    with Member() as m:
+        push(m, {"grows": "a", "shrinks": "a\nb\n", "unended": OLD})
+        m.put("/web/binary", "%ff" * 81)
+        m.ctl("set", "--ttl", "600", "/web/timed", input=OLD)
+        wanted = {"binary": "text", "grows": "a\nb\n", "new": "a\nb\n", "shrinks": "a", "timed": OLD, "unended": OLD.rstrip()}
+        shown = re.sub(r"TTL \d+s", "TTL", push(m, wanted, "--dry-run", "--diff").stdout)
+        assert shown.splitlines() == [
+            '~ /web/binary (81 bytes) -> "text"', "~ /web/grows", "    + b", r'+ /web/new "a\nb\n"', "~ /web/shrinks", "    - b",
+            "~ /web/timed (94 bytes) (TTL -> none)", "~ /web/unended", "    only the last line end differs"]
 
 
 if __name__ == "__main__":
