@@ -104,6 +104,11 @@ def test_a_new_directory_with_the_name_of_a_document():
         m.store({"port": "82"})
         assert m.ctl("pull", "/web", "cron.yaml").stderr == ""
 
+        m.put("/templates/app.j2", "{{ port }}")  # --format would be refused here
+        assert "a single template" in m.ctl("pull", "--template", "/templates", "/web", "tree.json").stderr
+        assert m.ctl("pull", "--template", "/templates/app.j2", "/web", "one.json").stderr == ""
+        assert (m.home / "one.json").read_text() == "82"
+
 
 def test_a_pushed_file_that_only_its_owner_may_read():
     def save(name, mode, text="A=1\n"):
@@ -124,6 +129,7 @@ def test_a_pushed_file_that_only_its_owner_may_read():
         check_that_only_people_are_warned(m, "push", "--dry-run", "conf", "/new")
         assert m.ctl("push", "conf", "/cron").stderr == ""
         save("conf/a", 0o755)
+        assert warnings(m, "push", "conf/a", "/script") == warning % "executable files such as /script"
         assert warnings(m, "push", "conf", "/both") == warning % "executable files such as /both/a and for private files such as /both/c"
         save("conf/z", 0o600, "-----BEGIN PRIVATE KEY-----")
         assert warnings(m, "push", "conf", "/pem").endswith("for private keys such as /pem/z\n")
