@@ -83,6 +83,7 @@ def test_an_upload_cannot_be_resumed():
                 assert response.status == 400 and "send the whole value" in response.text, response
         assert server.get("/a") == "0123456789" and server.node("/queue") is None
         assert server.ask("POST", "/v2/keys/queue", "value=1", {**FORM, **tail}).status == 201  # as in etcd
+        assert server.ask("GET", "/v2/keys/a?raw", None, tail).text == "0123456789"
 
 
 def test_a_raw_post_queues_its_body():
