@@ -143,6 +143,7 @@ def a_daemon_that_a_locked_reload_starts_outlives_pull():
           "key: /daemon\ndest: /etc/daemon\nreload: copse lock /locks/daemon -- nginx\n")
     on("ops", "systemctl start copse-pull@daemon")
     eventually("curl -fs ops")
+    eventually(ssh("ops", "! pgrep -f '[c]opse lock'"))  # a reload that is interrupted ends with all that it has started
     on("ops", "systemctl restart copse-pull@daemon")
     sh("curl -fsS ops")
 
