@@ -102,17 +102,9 @@ void outgoing_request_init_check(struct outgoing_request *d, const struct peer_c
                                  const char *url)
 {
     *d = (struct outgoing_request){.accepted = false};
-    call_init(&d->call, &by->trust, url, "/members", REPLY_BYTES);
+    call_init(&d->call, &by->trust, url, PROTOCOL_STREAM, REPLY_BYTES);
     curl_easy_setopt(d->call.easy, CURLOPT_CONNECTTIMEOUT_MS, REQUEST_CONNECT_MS);
     curl_easy_setopt(d->call.easy, CURLOPT_TIMEOUT_MS, REQUEST_CONNECT_MS + REQUEST_ACCEPT_MS);
-}
-
-/* The body may have been cut off, which does not matter. */
-bool outgoing_request_has_found_cluster(const struct outgoing_request *d,
-                                        const struct peer_conf *by)
-{
-    return call_status(&d->call) == 200 &&
-           call_header_number(&d->call, "X-Etcd-Cluster-Id", 16) == by->cluster_id;
 }
 
 int outgoing_request_socket(const struct outgoing_request *d)

@@ -36,12 +36,9 @@ void outgoing_request_init(struct outgoing_request *d, const struct peer_conf *b
 void outgoing_request_header(struct outgoing_request *d, const char *name, uint64_t value);
 void outgoing_request_body(struct outgoing_request *d, int64_t bytes, outgoing_request_read *read,
                            void *ctx);
-/* Makes a GET ready in place of a POST, which asks whether URL is a peer URL of this cluster. */
+/* Makes a GET ready in place of a POST. A peer URL responds with PROTOCOL_GET_STATUS. */
 void outgoing_request_init_check(struct outgoing_request *d, const struct peer_conf *by,
                                  const char *url);
-/* After its end: the result. */
-bool outgoing_request_has_found_cluster(const struct outgoing_request *d,
-                                        const struct peer_conf *by);
 
 /* Under way: the connected socket; libcurl itself does not tell before the end. -1: none. */
 int outgoing_request_socket(const struct outgoing_request *d);

@@ -42,7 +42,7 @@ void incoming_request_page(struct incoming_request *v)
     bool members = span_eq(v->path, SPAN("/members"));
 
     if (span_eq(v->path, SPAN(PROTOCOL_STREAM)) || span_eq(v->path, SPAN(PROTOCOL_SNAPSHOT)))
-        respond(v, 405, "Allow: POST\r\n" TEXT, SPAN("Method Not Allowed\n"));
+        respond(v, PROTOCOL_GET_STATUS, "Allow: POST\r\n" TEXT, SPAN("Method Not Allowed\n"));
     else if (!members && !span_eq(v->path, SPAN("/version")))
         respond(v, 404, TEXT, SPAN("404 page not found\n"));
     else if (!v->is_get)

@@ -5,6 +5,7 @@ import re
 import sys
 
 from lib.cluster import Cluster
+from lib.gateway import haproxy
 from lib.harness import run, wait_for
 from lib.loop import Loop, looping
 from lib.member import copse
@@ -15,6 +16,12 @@ from system.cluster.joining import certificates
 
 STEADY = "--election-timeout", "5000"  # the leader must stay on a busy machine
 STILL_CONNECTED = "%s is still connected, but cannot be reached at its new peer URL %s\n"
+GATEWAY = """listen peer
+    mode http
+    bind 127.0.0.1:%d
+    http-request deny unless { path_beg /copse/ /version }
+    server member %s
+"""
 
 
 class WebServer(Mock):
@@ -124,6 +131,17 @@ def test_no_forwarded_write_is_lost_at_the_switch():
                 switch_urls(c, m, c.all[0])
         is_well(c.all[0])
         assert not any("peer.down" in m.log() or "peer.stream_broken" in m.log() for m in c.all)
+
+
+def test_the_new_url_may_be_a_gateway_that_hides_the_list_of_members():
+    with Cluster(2, *STEADY) as c:
+        c.start()
+        other, m = c.all
+        with haproxy(lambda port: GATEWAY % (port, m.peer.removeprefix("http://"))) as front:
+            update(other, m, front.url)
+            other.logs("url=" + front.url)
+            assert "peer.refused" not in other.log()
+            other.insist("/k", "1")
 
 
 def test_a_member_with_a_wrong_url_can_be_removed():
