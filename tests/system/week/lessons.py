@@ -124,7 +124,6 @@ def type_one_file(reader):
 def type_the_later_lessons(reader):
     type_the_backup_page(reader)
     type_one_file(reader)
-    reader.must(COMPUTER, "copse user remove web1 && copse role remove web1")  # both pages create this account
     reader.type_console([step for step in steps_of("security.md") if step.is_shown()])
     assert reader.must(COMPUTER, "copse get /motd") == "hello\n"
 
