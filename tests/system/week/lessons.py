@@ -183,13 +183,18 @@ def test_after_tls_was_added(lan):
 
 def test_a_server_for_one_host_is_complete_and_survives_the_loss_of_its_host(lan):
     reader = Reader(lan)
-    for name in "start-server", "set-password", "cron-job-plain", "backup-timer-local", "backup-timer-local", "copy-backups":
+    reader.follow("start-server")
+    reader.must(M1, re.search(r"If that is all you need, run `(.*?)`", reader.manual.pages["plain-server.md"])[1])
+    reader.must(M1, with_stand_ins("systemctl restart copse"))
+    wait_for(lambda: reader.attempt(M1, "copse get --quorum /motd").stdout == "hello\n", "the server does not restart", pause_s=0.2)
+    for name in "set-password", "cron-job-plain", "backup-timer-local", "backup-timer-local", "copy-backups":
         reader.follow(name)  # the steps of the timer must work twice
     backups = lan.top / "backups"
     latest = (backups / "latest.jsonl").read_bytes()
     assert len(list(backups.glob("*.jsonl"))) >= 3 and b'"file":"/motd"' in latest and b'{"event":' not in latest
 
     password = reader.must(M1, "cat root.password").strip()
+    check_that_m1_does_not_start_without_its_data(lan)
     reader.reinstall(M1)
     reader.follow("replace-host", replacements={"COPSE_NAME=m1 COPSE_ADDRESS=10.0.0.1 ": "", **TODAY})
     reader.follow("restore-server", range(1, 5), TODAY)
