@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: address
-"""Each limit of doc/limits.md, at it and one beyond; those of time are in slow.py. $COPSE is the
+"""Each limit of doc/limits.md and copse-auth(1), at it and one beyond; those of time are in slow.py. $COPSE is the
 program. Standard library only.
 
   limits.py [NAME ...]    all tests, or those named
