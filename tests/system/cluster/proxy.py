@@ -296,6 +296,13 @@ def test_a_late_renewal_alone_does_not_count_against_a_member():
         assert order_of(p)[0] == first.url
 
 
+def test_any_other_request_that_its_client_gives_up_counts_against_a_member():
+    with waiting_at("well", "well", requests=[RENEWAL.replace(b"leases", b"keys")]) as (p, (first, second), (client,)):
+        first.answers(2)  # The first may be a routine probe, which does not show that the request has waited.
+        client.close()
+        wait_for(lambda: order_of(p)[0] == second.url, "the order stays")
+
+
 def test_a_late_probe_does_not_count_with_other_slow_requests():
     """On another member, a client could miss its own write."""
     requests = [RENEWAL.replace(b"leases", b"keys"), RENEWAL.replace(b"PUT", b"POST"), RENEWAL.replace(b"PUT", b"DELETE")]
@@ -310,6 +317,11 @@ def test_a_late_renewal_starts_no_probe_of_the_only_member():
         watch.shutdown(socket.SHUT_WR)
         assert watch.recv(1) == b""
         assert order_of(p) == [only.url] and not any(map(is_probe, only.got))
+
+
+def test_a_failed_routine_probe_leaves_no_member_out():
+    with waiting_at("closing", "well", requests=()) as (p, (closing, well), _):
+        wait_for(lambda: order_of(p) == [well.url, closing.url], "it is not asked last")
 
 
 def test_a_sick_member_is_not_left_for_a_frozen_one():
