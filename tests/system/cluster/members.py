@@ -231,6 +231,8 @@ def test_strict():
         assert "`copse status` shows the state of each member" in text and "begin with: " in text, text
         assert "not connected" in a.log(), a.log()
         g.start(b)
+        wait_for(lambda: "peerURL exists" in (said := ctl(a, "--no-sync", "member", "add", "c", b.peer)[1]) and "copse status" not in said,
+                 "a taken URL is no reason to look at the status")
         # after 5 s with each other it is allowed
         wait_for(lambda: a.ask("POST", "/v2/members", body, JSON)[0] == 201, "a healthy cluster takes no member")
         # one that has not started: no other may come, it may go again

@@ -33,6 +33,11 @@ class WebServer(Mock):
         request.reply(200, "welcome")
 
 
+class ReadOnlyServer(Mock):
+    def answer(self, request):
+        request.reply(405, "read only")
+
+
 def wrong_url():
     return "http://127.0.0.1:%d" % refusing_port()
 
@@ -107,6 +112,7 @@ def test_a_wrong_url_is_undone_while_a_member_is_down():
         is_well(c.all[0])
         leader = c.leader()
         follower, down = (m for m in c.all if m is not leader)
+        sockets = leader.descriptors()
         assert down.stop() == 0
         for m, other in (follower, leader), (leader, follower):
             for url in wrong_url(), m.url, stranger.url:  # the last two say "100 Continue" to any request
@@ -115,11 +121,21 @@ def test_a_wrong_url_is_undone_while_a_member_is_down():
                 said = status_names(m, m, url)
                 m.put("/k", url)
                 other.put("/k", url)
+            assert re.findall(r'url=(\S+) reason="it is not a peer URL"', other.log()) == [stranger.url]
             advice = re.search("restart no member before: copse (member update .*) URL", said)[1]
             m.ctl(*advice.split(), m.peer)
             wait_for(lambda other=other: "still connected" not in other.ctl("status", status=None).stdout, "the problem stays")
         c.start(down)
         is_well(down)
+        wait_for(lambda: leader.descriptors() <= sockets, "sockets stay open")
+
+
+def test_a_refused_stream_is_not_mistaken_for_a_passed_check():
+    with Cluster(2) as c, ReadOnlyServer() as stranger:
+        m, absent = c.all
+        absent.peer = stranger.url
+        c.launch(m)
+        m.logs('url=%s reason="read only"' % stranger.url)
 
 
 def test_no_forwarded_write_is_lost_at_the_switch():
@@ -131,6 +147,7 @@ def test_no_forwarded_write_is_lost_at_the_switch():
                 switch_urls(c, m, c.all[0])
         is_well(c.all[0])
         assert not any("peer.down" in m.log() or "peer.stream_broken" in m.log() for m in c.all)
+        assert [m.log().count("peer.up") for m in c.all] == [6] * 3  # for each peer: the start and two updates
 
 
 def test_the_new_url_may_be_a_gateway_that_hides_the_list_of_members():
