@@ -83,7 +83,7 @@ $(programs):
 # All C tests are in the suites quick and address. These are also in the suite thread. The others have one thread, or
 # threads that the thread sanitizer sees in other tests.
 threaded = tests/model/stress_store tests/fuzz/fuzz_http $(patsubst %,tests/unit/%/test, \
-	api base cluster/engine data/auth data/watch net/httpd net/tls server/clients server/peer storage/disk)
+	api base base/memory cluster/engine data/auth data/watch net/httpd net/tls server/clients server/peer storage/disk)
 long = tests/system/cluster/matrix $(patsubst %,tests/unit/%/test,cluster/engine server/clients server/peer storage/disk)
 
 # WORD:TEST for each test and each of its words. A script has its words in its second line, after "# suites:".

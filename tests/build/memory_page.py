@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick
-"""src/base/MEMORY.md has each threshold of the memory limit, with the value that it has in the source."""
+"""src/base/memory/MEMORY.md has each threshold of the memory limit, with the value that it has in the source."""
 import math
 import os
 import pathlib
@@ -11,7 +11,7 @@ from lib.harness import run
 
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 # The page has every constant of the first files, and some of the others.
-WHOLE = ["base/memory_budget.[ch]", "base/client_memory.[ch]", "cluster/engine/memory/*.c", "server/clients/memory_wait.c"]
+WHOLE = ["base/memory/memory_budget.[ch]", "base/memory/client_memory.[ch]", "cluster/engine/memory/*.c", "server/clients/memory_wait.c"]
 PARTLY = ["base/proto/limits.h", "cluster/engine/disk/snapshot.h", "cluster/engine/memory/memory_use.h",
           "cluster/state/state_machine.c", "server/clients/http_server.c"]
 UNITS = {"": 1, "%": 1, "KiB": 1 << 10, "MiB": 1 << 20, "ms": 1, "s": 1000}
@@ -29,7 +29,7 @@ def constants(patterns):
 
 
 def page():
-    return (TOP / "src/base/MEMORY.md").read_text(encoding="utf-8")
+    return (TOP / "src/base/memory/MEMORY.md").read_text(encoding="utf-8")
 
 
 def thresholds():
@@ -41,13 +41,13 @@ def thresholds():
 def test_each_threshold_is_listed():
     existing = set(constants(WHOLE))
     assert len(existing) > 30
-    assert existing <= set(thresholds()), "src/base/MEMORY.md lacks %s" % sorted(existing - set(thresholds()))
+    assert existing <= set(thresholds()), "src/base/memory/MEMORY.md lacks %s" % sorted(existing - set(thresholds()))
 
 
 def test_each_value_is_that_of_the_source():
     values = constants(WHOLE + PARTLY)
     for name, value in thresholds().items():
-        assert values.get(name) == value, "%s is %s in the source, but %s in src/base/MEMORY.md" % (name, values.get(name), value)
+        assert values.get(name) == value, "%s is %s in the source, but %s in src/base/memory/MEMORY.md" % (name, values.get(name), value)
 
 
 def test_each_pool_has_its_sizes():
@@ -58,7 +58,7 @@ def test_each_pool_has_its_sizes():
 
 def test_each_named_function_exists():
     for name in re.findall(r"^\| in `(\w+)`", page(), re.M):
-        assert " %s(" % name in source(WHOLE), "src/base/MEMORY.md names %s, which is gone" % name
+        assert " %s(" % name in source(WHOLE), "src/base/memory/MEMORY.md names %s, which is gone" % name
 
 
 if __name__ == "__main__":

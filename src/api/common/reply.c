@@ -3,7 +3,7 @@
 
 #include "base/json/jsonw.h"
 #include "base/mem.h"
-#include "base/memory_advice.h"
+#include "base/memory/memory_advice.h"
 #include "base/proto/url.h"
 #include "data/codec/render.h"
 

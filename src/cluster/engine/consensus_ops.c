@@ -4,7 +4,7 @@
 #include "cluster/engine/parts_priv.h"
 
 #include "base/log.h"
-#include "base/memory.h"
+#include "base/memory/memory.h"
 
 #include <stdlib.h>
 #include <unistd.h>

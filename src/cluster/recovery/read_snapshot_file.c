@@ -2,7 +2,7 @@
 
 #include "base/crc32c.h"
 #include "base/mem.h"
-#include "base/memory.h"
+#include "base/memory/memory.h"
 #include "cluster/recovery/read_progress.h"
 
 #include <fcntl.h>

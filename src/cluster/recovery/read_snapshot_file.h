@@ -1,7 +1,7 @@
 /* read_snapshot_file: a whole snapshot file back into what it was written from. Any thread. */
 #pragma once
 
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 #include "data/codec/load.h"
 #include "storage/disk/snapfile.h"
 

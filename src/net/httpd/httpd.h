@@ -20,7 +20,7 @@
 #include "base/err.h"
 #include "base/list.h"
 #include "base/mailbox.h"
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 #include "base/span.h"
 #include "net/tls/tls.h"
 

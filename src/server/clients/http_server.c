@@ -1,7 +1,7 @@
 /* http_server: start, drain and stop. */
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/memory_advice.h"
+#include "base/memory/memory_advice.h"
 #include "base/num.h"
 #include "server/clients/host.h"
 #include "server/clients/worker.h"

@@ -1,7 +1,7 @@
 #include "server/clients/memory_wait.h"
 
 #include "base/log.h"
-#include "base/memory_advice.h"
+#include "base/memory/memory_advice.h"
 #include "base/num.h"
 
 /* Counting looks instead of time keeps a pause of this process from being blamed on a client. */

@@ -1,6 +1,6 @@
-/* memory_wait: lets requests wait for memory by the rule of base/client_memory.h. A body waits in
- * its socket. A whole request is handled again when its memory is granted. This module keeps the
- * time, and finds the clients that have stalled. Worker's thread only. */
+/* memory_wait: lets requests wait for memory by the rule of base/memory/client_memory.h. A body
+ * waits in its socket. A whole request is handled again when its memory is granted. This module
+ * keeps the time, and finds the clients that have stalled. Worker's thread only. */
 #pragma once
 
 #include "server/clients/request.h"

@@ -1,7 +1,7 @@
 /* service: all that httpd calls: the steps of a request, mail from the engine, and draining. */
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/memory_advice.h"
+#include "base/memory/memory_advice.h"
 #include "server/clients/answer_request.h"
 #include "server/clients/client_watch.h"
 #include "server/clients/memory_wait.h"

@@ -10,7 +10,7 @@
 
 #include "api/watch/shared_pin.h"
 #include "api/watch/watch_stream.h"
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 #include "base/proto/limits.h"
 #include "net/httpd/httpd.h"
 #include "server/clients/http_server.h"

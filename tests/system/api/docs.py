@@ -21,7 +21,7 @@ from system.init.initialized import Prod
 
 TOP = os.environ["TOP_SRCDIR"]
 DOCUMENTS = sorted(glob.glob(os.path.join(TOP, "doc", "*.md"))) + [
-    os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md", "bench/README.md", "src/README.md", "src/base/MEMORY.md",
+    os.path.join(TOP, n) for n in ("README.md", "CONTRIBUTING.md", "bench/README.md", "src/README.md", "src/base/memory/MEMORY.md",
                                    "src/storage/disk/README.md", "examples/deliver-from-git/README.md")]
 OWN_SERVERS = "<!-- starts its own servers -->"
 OWN_MACHINES = "<!-- runs on machines of its own -->"  # tests/system/week types it

@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 #include "cluster/membership/initial_cluster.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"

@@ -1,7 +1,7 @@
 #include "cluster/engine/memory/admission.h"
 
 #include "base/log.h"
-#include "base/memory_advice.h"
+#include "base/memory/memory_advice.h"
 #include "base/num.h"
 
 #include <inttypes.h>

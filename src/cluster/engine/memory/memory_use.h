@@ -1,6 +1,6 @@
-/* Memory use: keeps this member within its budget (base/memory_budget.h). It follows the size of
- * the data, sets the shares from it, and notices when the log or old versions outgrow theirs.
- * Engine thread only. */
+/* Memory use: keeps this member within its budget (base/memory/memory_budget.h). It follows the
+ * size of the data, sets the shares from it, and notices when the log or old versions outgrow
+ * theirs. Engine thread only. */
 #pragma once
 
 #include "cluster/engine/disk/snapshot.h"

@@ -4,7 +4,7 @@
 #include "job_step.h"
 
 #include "base/mem.h"
-#include "base/memory.h"
+#include "base/memory/memory.h"
 #include "cluster/engine/parts_priv.h"
 #include "data/codec/command.h"
 

@@ -1,6 +1,6 @@
 /* Which events a member drops when it has no memory left, and what its watchers get instead. */
 #include "base/mem.h"
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 #include "cluster/state/proposal.h"
 #include "data/codec/txn.h"
 #include "replica.h"

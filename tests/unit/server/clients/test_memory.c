@@ -1,6 +1,6 @@
 /* What clients keep in memory follows the member's budget. */
 #include "base/mem.h"
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 #include "client.h"
 #include "test.h"
 

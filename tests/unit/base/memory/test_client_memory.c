@@ -1,7 +1,7 @@
 /* The rule for the memory of requests, driven without threads or a clock. */
 #include "test.h"
 
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 
 /* So the pools have 16 MiB for reads, 12 for writes and 8 for bodies. */
 #define SPARE_BYTES (48 * MIB)

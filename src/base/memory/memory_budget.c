@@ -1,10 +1,10 @@
 /* Data may take four fifths of the limit less a fixed reserve, and at least a quarter. */
-#include "base/memory_budget.h"
+#include "base/memory/memory_budget.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/memory.h"
-#include "base/memory_advice.h"
+#include "base/memory/memory.h"
+#include "base/memory/memory_advice.h"
 #include "base/num.h"
 
 #include <inttypes.h>

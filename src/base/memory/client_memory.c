@@ -1,7 +1,7 @@
-#include "base/client_memory.h"
+#include "base/memory/client_memory.h"
 
-#include "base/memory.h"
-#include "base/memory_budget.h"
+#include "base/memory/memory.h"
+#include "base/memory/memory_budget.h"
 #include "base/num.h"
 
 #define TRANSFERS_BYTES_MAX (256 * MIB)

@@ -1,7 +1,7 @@
 /* memory: the least of all limits that apply, wherever a system keeps them. */
 
-#include "base/memory.h"
-#include "base/memory_budget.h"
+#include "base/memory/memory.h"
+#include "base/memory/memory_budget.h"
 #include "test.h"
 
 #include <stdio.h>
