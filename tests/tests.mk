@@ -52,9 +52,8 @@ $(call program,tests/model/model_history,tests/model/model_history.c tests/lib/r
 tests/model/model_history: AM_LDFLAGS += -Wl,--whole-archive,src/libstore_small.a,--no-whole-archive
 
 # A whole member on fault files: power, process and disk fail in every way.
-$(call program,tests/system/cluster/matrix,$(addprefix tests/system/cluster/,matrix*.c books.c gate.c lanes.c world.c), \
-	$(cluster_archives))
-tests/system/cluster/matrix: AM_LDFLAGS += -Wl,--wrap=_exit
+$(call program,tests/matrix/matrix,tests/matrix/*.c,$(cluster_archives))
+tests/matrix/matrix: AM_LDFLAGS += -Wl,--wrap=_exit
 
 # The programs above are tests. Those below are run by scripts.
 c_tests := $(filter-out $(if $(FUZZ_LDFLAGS),$(fuzzers)),$(programs))
@@ -84,7 +83,7 @@ $(programs):
 # threads that the thread sanitizer sees in other tests.
 threaded = tests/model/stress_store tests/fuzz/fuzz_http $(patsubst %,tests/unit/%/test, \
 	api base base/memory cluster/engine data/auth data/watch net/httpd net/tls server/clients server/peer storage/disk)
-long = tests/system/cluster/matrix $(patsubst %,tests/unit/%/test,cluster/engine server/clients server/peer storage/disk)
+long = tests/matrix/matrix $(patsubst %,tests/unit/%/test,cluster/engine server/clients server/peer storage/disk)
 
 # WORD:TEST for each test and each of its words. A script has its words in its second line, after "# suites:".
 script_words = $(shell cd $(srcdir) && grep -I -d skip --exclude='*~' -n -m 1 '^. suites:' tests/*/* tests/*/*/* | \
