@@ -80,7 +80,7 @@ def hidden_writes(text):
 
 
 def test_every_block_is_run_or_says_why_not():
-    paths = [*TOP.glob("tests/system/**/*.py"), *TOP.glob("tests/build/*"), *TOP.glob("tools/*")]
+    paths = [*TOP.glob("tests/system/**/*.py"), *TOP.glob("tests/booted/**/*.py"), *TOP.glob("tests/build/*"), *TOP.glob("tools/*")]
     tests = {str(path.relative_to(TOP)): path.read_text(encoding="utf-8") for path in paths if path.is_file()}
     assert len(PAGES) > 10
     not_run = ["%s:%d" % (page.relative_to(TOP), number)

@@ -25,16 +25,16 @@ def is_refused(module):
 
 def test_each_part_refuses_an_ordinary_host():
     BOOTED_BY.unlink(missing_ok=True)
-    paths = [*TESTS.glob("system/week/systemd_*.py"), *TESTS.glob("system/procedures/*.py")]
+    paths = list(TESTS.glob("booted/**/*.py"))
     assert paths
     for path in paths:
-        assert is_refused("system.%s.%s" % (path.parent.name, path.stem)), path
+        assert is_refused(".".join(path.relative_to(TESTS).with_suffix("").parts)), path
 
 
 def test_another_container_is_refused_too():
     for name, refused in ("lxc", True), ("boot-machines", False):
         BOOTED_BY.write_text(name + "\n", encoding="ascii")
-        assert is_refused("system.week.systemd_machines") == refused, name
+        assert is_refused("booted.helpers.systemd_machines") == refused, name
 
 
 if __name__ == "__main__":

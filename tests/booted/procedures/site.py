@@ -7,9 +7,9 @@ import re
 import time
 import urllib.parse
 
+from booted.helpers.systemd_machines import attempt, eventually, on, reboot, sh, ssh, write
 from lib.harness import wait_for
 from lib.procedure import has_worked
-from system.week.systemd_machines import attempt, eventually, on, reboot, sh, ssh, write
 
 ADMIN, MACHINE = "10.0.0.100", "10.0.0.11"
 SERVERS = ["10.0.0.%d" % n for n in range(1, 6)]

@@ -10,10 +10,10 @@ import random
 import sys
 import time
 
-from system.procedures import operate
-from system.procedures.site import MACHINE, Site
-from system.procedures.steps import PROCEDURES, Steps
-from system.week.systemd_machines import attempt, ssh
+from booted.helpers.systemd_machines import attempt, ssh
+from booted.procedures import operate
+from booted.procedures.site import MACHINE, Site
+from booted.procedures.steps import PROCEDURES, Steps
 
 KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3),
          "urls": ("plain", 3)}
@@ -56,7 +56,7 @@ def run(site, name):
 
 def main(argument):
     for module in "repair", "security", "server", "upgrade":
-        importlib.import_module("system.procedures." + module)
+        importlib.import_module("booted.procedures." + module)
     if argument.isdigit():
         names, kind, seed = None, random.Random(argument).choice(sorted(KINDS)), argument
     else:

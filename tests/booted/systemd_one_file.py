@@ -1,9 +1,9 @@
 """The part `one-file` of tools/try-systemd: doc/one-file.md, as it is typed after doc/server.md, and the unit with a local template."""
 import os
 
+from booted.helpers.systemd_machines import INSTALL, eventually, on, reboot, run_steps, sh, ssh, write
 from lib.procedure import Manual, chains_of
 from system.week.lesson_pages import MACHINES, steps_of, type_steps
-from system.week.systemd_machines import INSTALL, eventually, on, reboot, run_steps, sh, ssh, write
 
 APP_UNIT = """[Service]
 ExecStartPre=cp /etc/app.conf /run/loaded

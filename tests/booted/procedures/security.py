@@ -6,9 +6,9 @@ import json
 import pathlib
 import re
 
-from system.procedures.site import MACHINE
-from system.procedures.steps import Steps, procedure
-from system.week.systemd_machines import attempt, eventually, on, sh, ssh, write
+from booted.helpers.systemd_machines import attempt, eventually, on, sh, ssh, write
+from booted.procedures.site import MACHINE
+from booted.procedures.steps import Steps, procedure
 
 
 def has_tls(url):

@@ -2,9 +2,9 @@
 import copy
 import re
 
-from system.procedures.site import ADMIN, MACHINE, SUDO_USER, Member
-from system.procedures.steps import Printed, Steps, address_of, procedure
-from system.week.systemd_machines import eventually, on, sh, ssh, write
+from booted.helpers.systemd_machines import eventually, on, sh, ssh, write
+from booted.procedures.site import ADMIN, MACHINE, SUDO_USER, Member
+from booted.procedures.steps import Printed, Steps, address_of, procedure
 
 
 def as_member(host):
