@@ -25,7 +25,7 @@ size_t calls_pause(struct call *c);
 bool calls_resume(struct call *c) CP_MUST_CHECK;
 /* Tells the member that no more will be sent; its response still comes. Returns false, and does
  * nothing, until the whole request with its BODY_BYTES has been sent. libcurl has no function for
- * this, so its socket is shut down. tests/system/cluster/proxy.py has a test for that. */
+ * this, so its socket is shut down. tests/system/proxy/proxy.py has a test for that. */
 bool calls_end_output(struct call *c, size_t body_bytes);
 /* Could the member not be reached? False: it may have got the request. */
 bool call_was_not_sent(CURLcode rc);

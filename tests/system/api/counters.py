@@ -9,7 +9,7 @@ import sys
 
 from lib.harness import PATIENCE_S, run
 from lib.member import Member
-from system.api.keys_connection import Keys
+from system.api.helpers.keys_connection import Keys
 
 FORM = [("Content-Type", "application/x-www-form-urlencoded")]
 CLIENTS, EACH = 64, 100

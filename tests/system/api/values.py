@@ -17,8 +17,8 @@ from lib.client import FORM, JSON, Client
 from lib.harness import PATIENCE_S, run
 from lib.loop import Loop, looping
 from lib.member import Member, NamedEtcd, Proxy
-from system.api.http_library import NEWER
-from system.api.keys_connection import Keys
+from system.api.helpers.keys_connection import Keys
+from system.httpd.helpers.http_library import NEWER
 
 MIB = 1 << 20
 SIZES = (0, 1, 2048, 2049, 65536, 65537, MIB + 1, 10 * MIB)  # at the edges of how replies are sent

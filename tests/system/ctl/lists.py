@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick address
-"""The lists that a user gives have three items here, and the odd one is in each position. cluster/join.py does so for --join."""
+"""The lists that a user gives have three items here, and the odd one is in each position. membership/join.py does so for --join."""
 import contextlib
 import itertools
 import json

@@ -6,7 +6,7 @@ import sys
 import time
 
 from hosts import listed, run_on_hosts
-from system.cluster.wrong_clock import HOUR, check_time_of_backup, corrected_member, needs_faketime
+from system.time.helpers.wrong_clock import HOUR, check_time_of_backup, corrected_member, needs_faketime
 
 
 @functools.cache

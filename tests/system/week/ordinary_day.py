@@ -8,7 +8,7 @@ import signal
 
 from lib import forks
 from lib.member import environment
-from system.cluster.operated import OperatedCluster
+from system.guards.helpers.operated import OperatedCluster
 from system.rollout.machines import HEALTH, LOCK, RELOAD, Site
 from system.week.company import check_manual_shows
 from system.week.steady_load import IdleClock, Writer

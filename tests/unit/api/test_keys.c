@@ -183,7 +183,7 @@ TEST(lack_of_memory_is_507_on_every_route)
         {V2_M_POST, "/v2/txn", "{\"then\":[{\"action\":\"set\",\"key\":\"/a\"}]}"},
         {V2_M_POST, "/v2/leases/a", "ttl=5"},
         {V2_M_PUT, "/v2/auth/roles/r", "{\"role\":\"r\"}"},
-    }; /* /new makes two writes, so tests/system/api/refused_writes.py has its cases */
+    }; /* /new makes two writes, so tests/system/memory/refused_writes.py has its cases */
     for (size_t i = 0; i < CP_COUNT(writes); i++) {
         struct api_result out;
         handle(writes[i].method, writes[i].target, writes[i].body, &out);

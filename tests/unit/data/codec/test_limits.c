@@ -1,4 +1,4 @@
-/* Accounts and members at their limits survive a snapshot. tests/system/api/stored_limits.py has
+/* Accounts and members at their limits survive a snapshot. tests/system/disk/stored_limits.py has
  * the limits that requests can reach quickly. */
 #include "base/mem.h"
 #include "data/codec/command.h"
