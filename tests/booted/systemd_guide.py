@@ -5,7 +5,7 @@ import re
 from booted.helpers.systemd_machines import (MEMBERS, all_members_are_up, attempt, eventually, mark_this_boot, on, reboot, run_steps, sh,
                                              sign_in, ssh, wait_for_the_next_boot, write)
 from lib.procedure import Manual, printed_commands
-from system.week.guide_page import GIT, read_guide, type_guide
+from system.week.helpers.guide_page import GIT, read_guide, type_guide
 
 HOME = os.path.expanduser("~root")
 DOCUMENTS = "/usr/local/share/doc/copse"

@@ -17,9 +17,9 @@ from collections.abc import Iterator
 from booted.helpers.systemd_machines import INSTALL, MEMBERS, all_members_are_up, attempt, eventually, on, reboot, run_steps, sh, ssh, write
 from lib.harness import wait_for
 from lib.loop import Loop, looping
-from system.week.etcd_hosts import (AFTER_WRITES, BY_FILE, BY_SCRIPT, BY_VARIABLES, CHECK_SETTINGS, COMPLAINT, COMPUTER, COPY_SETTINGS,
-                                    GO_BACK, MOVE, PLAIN, RESTORE, SEVERAL, START, TLS, WITH_PATRONI, WITH_TLS, Operator, as_variables,
-                                    url_settings)
+from system.week.helpers.etcd_hosts import (AFTER_WRITES, BY_FILE, BY_SCRIPT, BY_VARIABLES, CHECK_SETTINGS, COMPLAINT, COMPUTER,
+                                            COPY_SETTINGS, GO_BACK, MOVE, PLAIN, RESTORE, SEVERAL, START, TLS, WITH_PATRONI, WITH_TLS,
+                                            Operator, as_variables, url_settings)
 
 ADDRESSES = {name: f"10.0.0.{number}" for number, name in enumerate(MEMBERS, 1)}
 DATABASES = {"m1": "Wants", "m2": "Requires"}

@@ -3,7 +3,7 @@ import os
 
 from booted.helpers.systemd_machines import INSTALL, eventually, on, reboot, run_steps, sh, ssh, write
 from lib.procedure import Manual, chains_of
-from system.week.lesson_pages import MACHINES, steps_of, type_steps
+from system.week.helpers.lesson_pages import MACHINES, steps_of, type_steps
 
 APP_UNIT = """[Service]
 ExecStartPre=cp /etc/app.conf /run/loaded

@@ -12,7 +12,7 @@ import sys
 import tempfile
 
 from lib.harness import PATIENCE_S, run
-from system.admin.etcd_samples import copse, unpack
+from system.admin.helpers.etcd_samples import copse, unpack
 
 NOBODY = 65534
 

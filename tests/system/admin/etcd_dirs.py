@@ -10,7 +10,7 @@ import tempfile
 
 from lib.harness import run
 from lib.member import Member
-from system.admin.etcd_samples import answers, check_accounts, check_events, check_keys, copse, index_of, unpack
+from system.admin.helpers.etcd_samples import answers, check_accounts, check_events, check_keys, copse, index_of, unpack
 
 
 def check(name, source, top):

@@ -6,7 +6,7 @@ import sys
 
 from lib.harness import run, wait_for
 from lib.member import Member
-from system.admin.etcd_samples import copse, unpack
+from system.admin.helpers.etcd_samples import copse, unpack
 
 
 def back_up(m):

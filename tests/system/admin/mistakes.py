@@ -13,7 +13,7 @@ import tempfile
 from lib import forks
 from lib.harness import run
 from lib.member import Member, copse, environment, free_url
-from system.admin.etcd_samples import unpack
+from system.admin.helpers.etcd_samples import unpack
 
 
 def assert_refused(source, top, cause):

@@ -17,7 +17,7 @@ import urllib.parse
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import Member, Proxy, copse, free_url
-from system.alerts.certificate_files import Files
+from system.alerts.helpers.certificate_files import Files
 
 
 def due(server):

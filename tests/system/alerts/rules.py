@@ -8,7 +8,7 @@ import subprocess
 import sys
 
 from lib.harness import needs, run
-from system.alerts.rule_file import RULES
+from system.alerts.helpers.rule_file import RULES
 
 # `series` has a value for each minute from 0, in promtool's notation: "1x3" is four times 1, and "0+5x2" is 0 5 10.
 # The alert fires exactly once in each minute of `fires`, and not in those of `silent`.

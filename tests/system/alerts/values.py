@@ -13,7 +13,7 @@ import time
 from lib.cluster import Cluster
 from lib.harness import open_watch, run, wait_for
 from lib.member import Member
-from system.alerts.rule_file import RULES
+from system.alerts.helpers.rule_file import RULES
 from system.disk.helpers.slow_disk import frozen_disk, launch_on_slow_disk
 
 MIB = 1 << 20

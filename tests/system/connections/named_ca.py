@@ -4,7 +4,7 @@
 import sys
 
 from lib.harness import run
-from system.connections.trust_rig import certificates, check, client_sync, member_joins, the_system_store_is_replaced
+from system.connections.helpers.trust_rig import certificates, check, client_sync, member_joins, the_system_store_is_replaced
 
 
 def test_a_client_trusts_only_the_named_ca():

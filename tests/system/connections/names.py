@@ -11,7 +11,7 @@ from lib.cluster import Cluster
 from lib.harness import Skipped, run, wait_for
 from lib.member import PATIENT, Member, Proxy
 from lib.own_network import NameServer, own_network, packed
-from system.pull.machine import Machine, content
+from system.pull.helpers.machine import Machine, content
 
 LATE_S = 2.3  # a member has 2 s to connect, and a proxy 1 s
 

@@ -16,7 +16,7 @@ from lib.plain_program import plain_program
 from lib.ports import refusing_port
 from lib.probes import needs_tracing
 from lib.relay import Relay
-from system.pull.machine import Machine, content
+from system.pull.helpers.machine import Machine, content
 
 IMPATIENT = "--timeout", "400ms"
 

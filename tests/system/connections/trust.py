@@ -8,7 +8,8 @@ import tempfile
 from lib.harness import run, wait_for
 from lib.member import Member, Proxy
 from lib.mock import Mock
-from system.connections.trust_rig import ISSUERS, Switch, case, certificates, client_sync, files_of, member_joins, the_system_store_is_replaced
+from system.connections.helpers.trust_rig import (ISSUERS, Switch, case, certificates, client_sync, files_of, member_joins,
+                                                  the_system_store_is_replaced)
 
 
 # ---- the kinds of connection: each has all servers called, and returns a part of the path that it asks for ----

@@ -13,7 +13,7 @@ from lib.harness import run, wait_for
 from lib.member import PATIENT, Member, free_url
 from lib.paste import AWKWARD, Shell, commands_in
 from lib.ports import refusing_port
-from system.push.middlemen import behind_tls_proxy
+from system.push.helpers.middlemen import behind_tls_proxy
 
 KEY = "/" + AWKWARD
 

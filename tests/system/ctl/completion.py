@@ -11,7 +11,7 @@ import tempfile
 
 from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import PATIENT, Member
-from system.ctl.client_rig import DEAD, Api
+from system.ctl.helpers.client_rig import DEAD, Api
 
 SCRIPTS = os.path.join(os.environ["TOP_SRCDIR"], "contrib", "completion")
 # A line as it is typed, then | and what Tab adds. ASK is copse with the address of the server.

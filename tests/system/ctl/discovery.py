@@ -15,7 +15,7 @@ from lib.harness import Skipped
 from lib.member import PATIENT, Member
 from lib.own_network import NameServer, own_network
 from lib.paste import AWKWARD, Shell, commands_in
-from system.ctl.mock_member import MockMember
+from system.ctl.helpers.mock_member import MockMember
 
 TOP = os.environ.get("TOP_SRCDIR") or os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../..")
 CLIENT = os.environ.get("ETCDCTL") or os.path.abspath(os.environ.get("COPSE", "src/copse"))

@@ -10,7 +10,7 @@ import sys
 
 from lib.harness import needs, run, wait_for
 from lib.member import Member, environment
-from system.ctl.typist import CTRL_Z, Typist
+from system.ctl.helpers.typist import CTRL_Z, Typist
 
 PROMPT = "ready> "
 SCRIPTS = {"waits": "echo waiting; read -r _ <gate",

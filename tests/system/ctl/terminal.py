@@ -10,7 +10,7 @@ import sys
 from lib.harness import needs, run, wait_for
 from lib.member import PATIENT, Member, environment
 from lib.mock import Mock
-from system.ctl.typist import CTRL_C, CTRL_D, ERASE, Typist
+from system.ctl.helpers.typist import CTRL_C, CTRL_D, ERASE, Typist
 
 PROMPT, PASSWORD = "Password: ", "rootpw"
 SHELLS = "bash", "sh"

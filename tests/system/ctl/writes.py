@@ -6,8 +6,8 @@ import os
 import sys
 
 from lib import forks, harness
-from system.ctl.client_rig import DEAD, PATIENT
-from system.ctl.mock_member import ID, MockMember
+from system.ctl.helpers.client_rig import DEAD, PATIENT
+from system.ctl.helpers.mock_member import ID, MockMember
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 UNCERTAIN = "the change may have been made: look before you repeat it"

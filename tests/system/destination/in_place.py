@@ -7,7 +7,7 @@ import sys
 from lib.background import Background
 from lib.harness import run
 from lib.probes import OWN_MOUNTS, needs_mounts, needs_other_user_who_reads_all, needs_overlays
-from system.pull.machine import RELOAD, Machine, content
+from system.pull.helpers.machine import RELOAD, Machine, content
 
 FIRST = {"same": b"1", "changed": b"2", "gone": {"d": {"a": b"3"}}, "file": b"4", "directory": {"a": b"5"}}
 SECOND = {"same": b"1", "changed": b"6", "new": {"a": b"7", "empty": {}}, "file": {"a": b"8"}, "directory": b"9"}

@@ -9,7 +9,7 @@ import sys
 
 from lib.background import Background
 from lib.harness import run, wait_for
-from system.pull.machine import Machine, content
+from system.pull.helpers.machine import Machine, content
 
 HOLD = "echo holding; until test -e go; do sleep 0.05; done"
 

@@ -11,10 +11,10 @@ import sys
 
 from lib.client import ERRORS
 from lib.harness import cases, run
-from system.durable import fail_at_step, write_cases
-from system.durable.bench import Bench, Traced
-from system.durable.disk import LEFTOVER, OPTIONAL, SILENT, is_excused
-from system.durable.system_calls import Call, needs_tracing
+from system.durable.helpers import fail_at_step, write_cases
+from system.durable.helpers.bench import Bench, Traced
+from system.durable.helpers.disk import LEFTOVER, OPTIONAL, SILENT, is_excused
+from system.durable.helpers.system_calls import Call, needs_tracing
 
 FAILING = {"write", "pwrite64", "fallocate", "fsync", "fdatasync", "sync_file_range", "rename"}
 NEIGHBOURS = 2  # on each side of a call

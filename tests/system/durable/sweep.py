@@ -17,10 +17,10 @@ from pathlib import Path
 from lib import probes
 from lib.harness import Skipped, make_case, needs, run
 from lib.ports import free_port
-from system.durable.sweep_bench import Bench
-from system.durable.sweep_jobs import JOBS
-from system.durable.sweep_judge import FAULTS, Judge
-from system.durable.sweep_troubles import KINDS
+from system.durable.helpers.sweep_bench import Bench
+from system.durable.helpers.sweep_jobs import JOBS
+from system.durable.helpers.sweep_judge import FAULTS, Judge
+from system.durable.helpers.sweep_troubles import KINDS
 
 USUAL_JOBS = ("serve-(auto-tls|package-dir|refuses-.*)|get|get-large|rm|lock|pull-(file|goes-back)|render-(file|refuses)|"
               "verify-dir|dump|init|init-move")

@@ -4,9 +4,9 @@
 import sys
 
 from lib.harness import cases, run
-from system.durable import write_cases
-from system.durable.bench import Bench
-from system.durable.system_calls import needs_tracing
+from system.durable.helpers import write_cases
+from system.durable.helpers.bench import Bench
+from system.durable.helpers.system_calls import needs_tracing
 
 if __name__ == "__main__":
     needs_tracing()

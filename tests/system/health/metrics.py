@@ -15,7 +15,7 @@ from lib.harness import needs, open_watch, run, wait_for
 from lib.member import Member, Proxy
 from lib.metric_names import metrics_in_source
 from lib.ports import free_port
-from system.alerts.certificate_files import Files
+from system.alerts.helpers.certificate_files import Files
 
 CONTRIB = os.path.join(os.environ["TOP_SRCDIR"], "contrib")
 SAMPLE = re.compile(r'^([a-z_]+)(?:\{([A-Za-z_]+="[^"\\]*"(?:,[A-Za-z_]+="[^"\\]*")*)\})? ([0-9.]+)$')

@@ -9,13 +9,12 @@ import socket
 import ssl
 import sys
 
-from guest import Guest, try_everything
-
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, head_of, needs, run, wait_for
 from lib.member import PATIENT, Member, copse
-from system.init.initialized import Prod
+from system.init.helpers.guest import Guest, try_everything
+from system.init.helpers.initialized import Prod
 
 
 def test_never_open():

@@ -13,7 +13,7 @@ from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, free_url
 from lib.mock import Mock
-from system.init.initialized import Prod
+from system.init.helpers.initialized import Prod
 
 
 def status_says(m, text, status=5):

@@ -9,8 +9,8 @@ import sys
 from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import environment
-from system.pull.machine import REPORT, content
-from system.pull.service import Service
+from system.pull.helpers.machine import REPORT, content
+from system.pull.helpers.service import Service
 
 HOLD = "echo holding; until test -e go; do sleep 0.05; done"
 CHECK = "--check", "cat dest >>checks; ! grep -q bad dest || test -e mended"

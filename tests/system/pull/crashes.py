@@ -17,8 +17,8 @@ from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import PATIENT, environment, free_url
-from system.durable import fail_at_step
-from system.pull.machine import RELOAD, Machine, content
+from system.durable.helpers import fail_at_step
+from system.pull.helpers.machine import RELOAD, Machine, content
 
 
 def pull_with_fault(library, words, home, step, error=0, **more):

@@ -10,8 +10,8 @@ from lib.background import Background
 from lib.client import Client
 from lib.harness import Skipped, run, wait_for
 from lib.ports import free_port
-from system.pull.machine import REPORT, content
-from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
+from system.pull.helpers.machine import REPORT, content
+from system.pull.helpers.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 LIVE = "--live", "pool=/pool", "--render", "tr -d ' \n\"{}'; echo"
 NGINX = "nginx -p . -c nginx.conf -e stderr"

@@ -12,8 +12,8 @@ import sys
 from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import environment
-from system.pull.machine import REPORT, content
-from system.pull.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
+from system.pull.helpers.machine import REPORT, content
+from system.pull.helpers.service import LONG, REFUSED, SERVICE, SHORT, WENT_BACK, Service
 
 
 def test_slow_run_has_failed():

@@ -11,8 +11,8 @@ from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.mock import Mock
-from system.pull.machine import REPORT, content
-from system.pull.service import LONG, REFUSED, SERVICE, SHORT, Service
+from system.pull.helpers.machine import REPORT, content
+from system.pull.helpers.service import LONG, REFUSED, SERVICE, SHORT, Service
 
 LOCK = "--lock", "/locks/web"
 

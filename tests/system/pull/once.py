@@ -13,7 +13,7 @@ from lib.background import Background, state_of
 from lib.harness import Skipped, run, wait_for
 from lib.member import Etcd, copse, environment
 from lib.probes import needs_mounts, skipped_if_refused
-from system.pull.machine import RELOAD, REPORT, Machine, content
+from system.pull.helpers.machine import RELOAD, REPORT, Machine, content
 
 AWKWARD = "a b\n'\"\\ $(touch x) `touch x` $HOME é\x1b[2J"
 

@@ -8,8 +8,8 @@ import sys
 from lib.harness import PATIENCE_S, run
 from lib.member import environment
 from lib.probes import needs_tracing
-from system.pull.machine import REPORT, content
-from system.pull.service import REFUSED, SERVICE, SHORT, Service
+from system.pull.helpers.machine import REPORT, content
+from system.pull.helpers.service import REFUSED, SERVICE, SHORT, Service
 
 FORKS = "clone,?fork"  # threads are started by clone3, unless a container forbids that
 STATS = "%%stat"

@@ -8,8 +8,8 @@ import tempfile
 
 from lib.harness import PATIENCE_S, run
 from lib.member import environment
-from system.pull.machine import Machine, content
-from system.rollout.machines import on_a_terminal
+from system.pull.helpers.machine import Machine, content
+from system.rollout.helpers.machines import on_a_terminal
 
 CHECK = "--check", "test -d {}"
 

@@ -18,7 +18,7 @@ from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, needs, run, wait_for
 from lib.member import PATIENT, Proxy, copse, environment, free_url
 from lib.mock import Mock
-from system.pull.machine import RELOAD, REPORT, Machine, content
+from system.pull.helpers.machine import RELOAD, REPORT, Machine, content
 
 NGINX = """daemon off; pid nginx.pid; error_log stderr; events {}
 http {

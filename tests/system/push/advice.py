@@ -14,8 +14,8 @@ import tempfile
 from lib.harness import needs, run, wait_for
 from lib.member import environment
 from lib.paste import AWKWARD, Shell, commands_in
-from system.pull.machine import REPORT, Machine, content
-from system.rollout.machines import on_a_terminal
+from system.pull.helpers.machine import REPORT, Machine, content
+from system.rollout.helpers.machines import on_a_terminal
 
 YAML = r"printf '# kept\nport: 80\n' >app.yaml"
 SPLIT = YAML + "; copse push app.yaml /app.yaml"

@@ -7,7 +7,7 @@ import sys
 
 from lib.harness import run
 from lib.member import Member
-from system.push.pushing import push, save
+from system.push.helpers.pushing import push, save
 
 COMMENT = "# " + "x" * 80 + "\n"
 OLD, NEW = COMMENT + "workers: 4\n", COMMENT + "workers: 8\n"

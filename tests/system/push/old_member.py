@@ -7,8 +7,8 @@ import sys
 from lib.cluster import Cluster
 from lib.harness import run
 from lib.released_program import released_program
-from system.push.pushing import push
-from system.push.work_tree import commit
+from system.push.helpers.pushing import push
+from system.push.helpers.work_tree import commit
 
 
 def test_old_member_is_named(program):

@@ -7,9 +7,9 @@ import tempfile
 
 from lib.harness import needs, run
 from lib.member import Member
-from system.push.pushing import stored
-from system.push.work_tree import commit, write
-from system.rollout.machines import on_a_terminal
+from system.push.helpers.pushing import stored
+from system.push.helpers.work_tree import commit, write
+from system.rollout.helpers.machines import on_a_terminal
 
 OF_WORDS = ("Warning: %s: a template gets a string, not a boolean, for %s; "
             "write false or true if the template tests the value, or put the word in quotes if it prints it")

@@ -11,9 +11,9 @@ from lib import forks
 from lib.harness import needs
 from lib.member import Member
 from lib.plain_program import plain_program
-from system.pull.machine import content
-from system.push.work_tree import commit, write
-from system.templates.repository import main
+from system.pull.helpers.machine import content
+from system.push.helpers.work_tree import commit, write
+from system.templates.helpers.repository import main
 
 SETTINGS = """key: @/defaults.yaml
 layer: [@/prod.yaml, "@/hosts/{host}.yaml"]

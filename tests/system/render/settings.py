@@ -7,14 +7,14 @@ import shlex
 import signal
 import subprocess
 
-from lib.background import Background
 from lib import forks
+from lib.background import Background
 from lib.harness import wait_for
 from lib.member import PATIENT, environment
 from lib.probes import needs_host_names
-from system.pull.machine import Machine, content
-from system.push.work_tree import write
-from system.templates.repository import main
+from system.pull.helpers.machine import Machine, content
+from system.push.helpers.work_tree import write
+from system.templates.helpers.repository import main
 
 PULL = "pull", "--config-file", "web.yaml"
 BY_HOST = """key: "@/{host}/base"

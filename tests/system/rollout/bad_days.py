@@ -8,8 +8,8 @@ import sys
 
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
-from system.pull.machine import content
-from system.rollout.machines import HEALTH, LOCK, RELOAD, RENDER, Site, waiting_rollout
+from system.pull.helpers.machine import content
+from system.rollout.helpers.machines import HEALTH, LOCK, RELOAD, RENDER, Site, waiting_rollout
 
 ONE = "--canary", "1"
 

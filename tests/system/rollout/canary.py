@@ -11,7 +11,7 @@ from lib.harness import needs, run, wait_for
 from lib.member import Member, Proxy, environment, free_url
 from lib.plain_program import plain_program
 from lib.relay import Relay
-from system.rollout.machines import HEALTH, OUTPUT_HINT, RELOAD, RENDER, TEMPLATED, Site, on_a_terminal, pull_once, store
+from system.rollout.helpers.machines import HEALTH, OUTPUT_HINT, RELOAD, RENDER, TEMPLATED, Site, on_a_terminal, pull_once, store
 
 ONE = "--canary", "1"
 TWO = "--canary", "2"

@@ -9,7 +9,7 @@ import time
 from lib.harness import run, wait_for
 from lib.member import Member, Proxy, environment
 from lib.plain_program import plain_program
-from system.rollout.machines import Site, pull_once, store, waiting_rollout
+from system.rollout.helpers.machines import Site, pull_once, store, waiting_rollout
 
 GONE_S = 86400
 SICK = {"reason": "health ended with 1", "since": 1}

@@ -10,7 +10,7 @@ import sys
 from lib.background import Background
 from lib.harness import needs, run
 from lib.member import Member
-from system.rollout.machines import RENDER, Site
+from system.rollout.helpers.machines import RENDER, Site
 
 SCRIPT = pathlib.Path(os.environ["TOP_SRCDIR"], "examples/deliver-from-git/repo/deploy").read_text()
 # Here it deploys one file to /web.

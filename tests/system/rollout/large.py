@@ -6,8 +6,8 @@ import sys
 from lib.background import Background
 from lib.harness import run, wait_for
 from lib.member import Member
-from system.rollout.fleet import Fleet, write
-from system.rollout.machines import Site
+from system.rollout.helpers.fleet import Fleet, write
+from system.rollout.helpers.machines import Site
 
 FEW_DOZEN = 48
 

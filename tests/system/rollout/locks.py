@@ -8,7 +8,7 @@ import sys
 from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
-from system.rollout.machines import HEALTH, LOCK, RELOAD, RENDER, Site, hold_lock, waiting_rollout
+from system.rollout.helpers.machines import HEALTH, LOCK, RELOAD, RENDER, Site, hold_lock, waiting_rollout
 
 ONE = "--canary", "1"
 

@@ -11,7 +11,7 @@ from lib.client import Client
 from lib.harness import needs, run, wait_for
 from lib.member import Member
 from lib.ports import free_port
-from system.rollout.machines import Site
+from system.rollout.helpers.machines import Site
 
 NGINX = "nginx -p . -c nginx.conf -e stderr"
 CONFIGURATION = """daemon off; pid nginx.pid; error_log stderr crit; events {}

@@ -15,9 +15,10 @@ import urllib.parse
 from lib.harness import run, wait_for
 from lib.member import Member, copse, environment
 from lib.mock import Mock
-from lib.relay import Relay
 from lib.plain_program import plain_program
-from system.rollout.machines import HEALTH, OUTPUT_HINT, RENDER, TTL_S, Site, on_a_terminal, pull_once, rollout, store, waiting_rollout
+from lib.relay import Relay
+from system.rollout.helpers.machines import (HEALTH, OUTPUT_HINT, RENDER, TTL_S, Site, on_a_terminal, pull_once, rollout, store,
+                                             waiting_rollout)
 
 
 def test_every_state_at_every_depth():

@@ -5,7 +5,7 @@ import functools
 import sys
 import time
 
-from hosts import listed, run_on_hosts
+from system.service.helpers.hosts import listed, run_on_hosts
 from system.time.helpers.wrong_clock import HOUR, check_time_of_backup, corrected_member, needs_faketime
 
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # suites: slow
-"""What `copse service` does to the disk: the rules of durable/disk.py hold, each failed write is reported, and after a kill at any
-step the same command finishes the job. This process is the host of durable/service_host.py."""
+"""What `copse service` does to the disk: the rules of durable/helpers/disk.py hold, each failed write is reported, and after a kill at any
+step the same command finishes the job. This process is the host of durable/helpers/service_host.py."""
 import errno
 import itertools
 import os
@@ -17,10 +17,10 @@ from lib.harness import PATIENCE_S, Skipped, run
 from lib.member import Member, copse, environment
 from lib.own_network import own_network
 from lib.probes import needs_mounts
-from system.durable import fail_at_step
-from system.durable.bench import Bench
-from system.durable.service_host import COPSE, link_settings, make_host, prepare_install
-from system.durable.system_calls import needs_tracing
+from system.durable.helpers import fail_at_step
+from system.durable.helpers.bench import Bench
+from system.durable.helpers.service_host import COPSE, link_settings, make_host, prepare_install
+from system.durable.helpers.system_calls import needs_tracing
 
 
 def prepare(bench, has_wal_dir):

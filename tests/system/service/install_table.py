@@ -6,8 +6,8 @@ import shutil
 import ssl
 import sys
 
-from hosts import run_on_hosts
-from member_files import ELSEWHERE, EXISTING, NOT_IN_USE, RENEWAL, Files, new_host, refuses, running_member
+from system.service.helpers.hosts import run_on_hosts
+from system.service.helpers.member_files import ELSEWHERE, EXISTING, NOT_IN_USE, RENEWAL, Files, new_host, refuses, running_member
 
 OTHER_KEY = "the key in key.pem does not match the certificate"
 OTHER_ADDRESS = "lacks its address, " + ELSEWHERE

@@ -4,9 +4,9 @@
 import re
 import sys
 
-from hosts import run_on_hosts
 from lib.harness import needs
-from member_files import append, new_host
+from system.service.helpers.hosts import run_on_hosts
+from system.service.helpers.member_files import append, new_host
 
 CANNOT, WARNING = "cannot start with these settings", "Warning: the server could not start now"
 

@@ -3,8 +3,8 @@
 """`copse service install` refuses each kind of input on the host of another server, even with --overwrite."""
 import sys
 
-from hosts import run_on_hosts
-from member_files import NOT_IN_USE, Files, refuses
+from system.service.helpers.hosts import run_on_hosts
+from system.service.helpers.member_files import NOT_IN_USE, Files, refuses
 
 
 def stranger_refuses(host, reason):

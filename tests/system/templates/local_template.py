@@ -9,8 +9,8 @@ from lib.background import Background
 from lib.harness import needs, wait_for
 from lib.member import Member
 from lib.plain_program import plain_program
-from system.pull.machine import content
-from system.templates.repository import Repository, main, needs_jinja
+from system.pull.helpers.machine import content
+from system.templates.helpers.repository import Repository, main, needs_jinja
 
 LOCAL = "--local-template", "t.jq"
 LIVE = "--live", "pool=@/pool"

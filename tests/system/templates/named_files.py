@@ -5,8 +5,8 @@ import json
 
 from lib.harness import needs, wait_for
 from lib.positions import with_odd_one, with_odd_pair
-from system.pull.machine import RELOAD, content
-from system.templates.repository import main, needs_jinja
+from system.pull.helpers.machine import RELOAD, content
+from system.templates.helpers.repository import main, needs_jinja
 
 PULL = "--template", "@/t", "@/v.json"
 EACH = {"j2": "{% for each in files %}\n{% call file(*each[:-1]) -%}\n{{ each[-1] }}{% endcall %}\n{% endfor %}\n",

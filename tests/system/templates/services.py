@@ -13,8 +13,8 @@ from lib.client import Client
 from lib.harness import needs, run, wait_for
 from lib.member import Member, environment
 from lib.ports import free_port
-from system.templates.repository import Repository
-from system.pull.machine import content
+from system.pull.helpers.machine import content
+from system.templates.helpers.repository import Repository
 
 NGINX_CONF = """daemon off; pid nginx.pid; error_log stderr;
 events {}

@@ -5,11 +5,10 @@ import os
 import re
 import sys
 
-from trying import offer, transaction
-
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.released_program import released_program
+from system.trials.helpers.trying import offer, transaction
 
 
 def test_only_the_first_trial_closes_the_way_back(released):

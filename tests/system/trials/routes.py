@@ -13,13 +13,12 @@ import re
 import sys
 import tempfile
 
-from trying import Trial, Watch, listed, offer, refusal, transaction
-
 from lib import page, quick_passwords
 from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import Member, Proxy, copse
+from system.trials.helpers.trying import Trial, Watch, listed, offer, refusal, transaction
 
 CHOSEN = {"action": "trial"}
 

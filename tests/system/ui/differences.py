@@ -6,9 +6,8 @@ import random
 import sys
 
 from browser import CTRL
-from tab import Tab, go, look_at, main, put, retype
-
 from lib.member import Member
+from system.ui.helpers.tab import Tab, go, look_at, main, put, retype
 
 ROWS = "(diff => diff && [...diff.children].map(e => (e.dataset.line ?? '') + e.textContent.replace(/\\r?\\n$/, '')))"
 GAP = ""

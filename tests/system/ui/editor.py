@@ -4,11 +4,10 @@
 import sys
 
 from browser import CTRL, SHIFT
-from tab import Tab, go, look_at, main, nodes_of, put, retype, settle, sign_in
-
 from lib.harness import wait_for
 from lib.member import Member
-from system.ui.machine_reports import report, store
+from system.ui.helpers.machine_reports import report, store
+from system.ui.helpers.tab import Tab, go, look_at, main, nodes_of, put, retype, settle, sign_in
 
 FILE = "".join("setting_%d = %s\n" % (n, "value " * (40 if n == 5 else 1)) for n in range(1, 172))
 TEXT, NUMBERS = "document.querySelector('textarea')", "document.querySelector('.numbers')"

@@ -5,9 +5,8 @@ is no Chromium. $COPSE is the program. Standard library only."""
 import json
 import sys
 
-import tab
-
 from lib.cluster import Cluster
+from system.ui.helpers import tab
 
 SCRIPT = """window.lines = []
             new EventSource("/v2/watch?tree=/s&since=now").onmessage = e => lines.push([+e.lastEventId, JSON.parse(e.data)]); 0"""

@@ -6,9 +6,8 @@ import json
 import sys
 
 from browser import Navigated
-from tab import Tab, main
-
 from lib.member import Member
+from system.ui.helpers.tab import Tab, main
 
 POST = """{
     const form = Object.assign(document.createElement('form'), {method: 'POST', action: %s, innerHTML: '<input name=value value=x>'});

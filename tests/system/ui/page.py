@@ -11,7 +11,7 @@ import socket
 import sys
 import threading
 
-from tab import CONFIG, Tab, fill, go, look_at, main, put, show_short_lived
+from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, show_short_lived
 from browser import CTRL
 
 from lib.harness import wait_for

@@ -12,12 +12,11 @@ import pathlib
 import shutil
 import sys
 
-from tab import Tab, fill, go, look_at, main, put, settle, show_short_lived, sign_in
-
 from lib.client import JSON
 from lib.cluster import Cluster
 from lib.harness import wait_for
 from lib.member import Member
+from system.ui.helpers.tab import Tab, fill, go, look_at, main, put, settle, show_short_lived, sign_in
 
 HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden, configurable: true});
     window.isHidden = true; document.dispatchEvent(new Event('visibilitychange'))"""

@@ -9,8 +9,8 @@ from lib import quick_passwords
 from lib.harness import run, wait_for
 from lib.lan import Lan
 from lib.procedure import chains_of
-from system.week.lesson_pages import MACHINES, steps_of, type_steps
-from system.week.plain_hosts import COMPUTER, HOSTS, M1, M3, PlainHosts, with_stand_ins
+from system.week.helpers.lesson_pages import MACHINES, steps_of, type_steps
+from system.week.helpers.plain_hosts import COMPUTER, HOSTS, M1, M3, PlainHosts, with_stand_ins
 
 APP = """#!/bin/sh
 trap 'kill $!; exit 0' TERM

@@ -28,7 +28,7 @@ from lib.harness import Skipped, run
 from lib.loader import LAUNCHER
 from lib.member import copse, free_url
 from lib.released_program import NEWEST, released_program
-from system.week.ordinary_day import ELECTION_S, MACHINES, MEMBER_IS_AWAY, OrdinaryDay
+from system.week.helpers.ordinary_day import ELECTION_S, MACHINES, MEMBER_IS_AWAY, OrdinaryDay
 
 SHORT_RUN = "--steps", "8", "1"  # an upgrade, an undo beside a broken machine, changes of members, and a restore
 NEW_CLUSTER_ID_S = 30  # until running clients take it

@@ -9,9 +9,9 @@ import signal
 from lib import forks
 from lib.member import environment
 from system.guards.helpers.operated import OperatedCluster
-from system.rollout.machines import HEALTH, LOCK, RELOAD, Site
-from system.week.company import check_manual_shows
-from system.week.steady_load import IdleClock, Writer
+from system.rollout.helpers.machines import HEALTH, LOCK, RELOAD, Site
+from system.week.helpers.company import check_manual_shows
+from system.week.helpers.steady_load import IdleClock, Writer
 
 MACHINES = "web1", "web2", "web3"
 RIGHTS = {"root": "", "writer": "--write /writes", "backup": "--backup", "ci": "--write /web --read /locks --read /status",

@@ -14,7 +14,7 @@ from lib.background import Background
 from lib.harness import PATIENCE_S, Skipped, run
 from lib.member import Member, environment
 from lib.plain_program import plain_program
-from system.pull.machine import content
+from system.pull.helpers.machine import content
 
 PYTHON = "/usr/bin/python3"  # Debian's has python3-jinja2
 

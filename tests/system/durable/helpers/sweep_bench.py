@@ -18,8 +18,8 @@ from lib.acl import packed_acl
 from lib.harness import PATIENCE_S, wait_for
 from lib.member import PATIENT
 from lib.probes import skipped_if_refused
-from system.durable.sweep_jobs import KEYS
-from system.durable.sweep_states import STORE, TESTED, keys
+from system.durable.helpers.sweep_jobs import KEYS
+from system.durable.helpers.sweep_states import STORE, TESTED, keys
 
 SETUP = shlex.quote(str(Path(__file__).resolve().with_name("sweep_setup.sh")))
 OFFLINE = "serve", "restore", "verify", "dump", "init"  # these contact no server, and so need no patience

@@ -9,9 +9,9 @@ import tempfile
 
 from lib.harness import PATIENCE_S, wait_for
 from lib.member import Member, environment
-from system.durable.claims import Claims
-from system.durable.disk import DRAFT, Disk, assert_synced, is_excused, within
-from system.durable.system_calls import read_calls, strace
+from system.durable.helpers.claims import Claims
+from system.durable.helpers.disk import DRAFT, Disk, assert_synced, is_excused, within
+from system.durable.helpers.system_calls import read_calls, strace
 
 # A sync takes so long that whatever does not wait for it overtakes it.
 SLOW_SYNCS = "-e", "inject=fdatasync:delay_enter=20ms"

@@ -3,10 +3,9 @@ import json
 import os
 import urllib.parse
 
-from browser import Browser, find_program
-
 from lib import harness
 from lib.harness import Skipped
+from system.ui.browser import Browser, find_program
 
 CONFIG = '{"db":{"host":"10.0.0.7","pool":20},"features":["search","export"],"debug":false}'
 KEYS = {"/app/config": CONFIG, "/app/motd": "Maintenance on Sunday, 06:00 to 07:00 UTC", "/app/version": "8",

@@ -1,6 +1,6 @@
 """A machine with a service. The service is the file `loaded`, which the reload copies."""
 from lib.harness import wait_for
-from system.pull.machine import REPORT, Machine, content
+from system.pull.helpers.machine import REPORT, Machine, content
 
 # The service is healthy unless it has loaded "bad", or the file `sick` exists.
 HEALTH = "echo >>probes; echo probed; ! test -e sick && ! grep -qs bad loaded"

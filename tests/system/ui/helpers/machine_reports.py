@@ -1,7 +1,7 @@
 """Writes the reports that the screen Machines shows."""
 import json
 
-from system.rollout import machines
+from system.rollout.helpers import machines
 
 TTL_S = 10 * 365 * 86400
 

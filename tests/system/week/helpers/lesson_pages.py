@@ -6,7 +6,7 @@ from lib import page
 from lib.harness import PATIENCE_S
 
 MACHINES = {"web%d" % n: "10.0.0.1%d" % n for n in range(1, 6)}  # those of one-file.md
-THIS_FILE = "tests/system/week/lesson_pages.py"
+THIS_FILE = "tests/system/week/helpers/lesson_pages.py"
 
 
 def steps_of(name):

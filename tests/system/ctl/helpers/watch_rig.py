@@ -7,7 +7,7 @@ from lib.harness import run
 from lib.member import Member
 from lib.plain_program import plain_program
 from lib.relay import Relay
-from system.ctl.client_rig import Api, Running
+from system.ctl.helpers.client_rig import Api, Running
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
 STOPS = b'Error:  sh exited with status 1 for the action %s of "%s", so exec-watch stops. The next start repeats this change.\n'

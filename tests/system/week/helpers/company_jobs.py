@@ -4,7 +4,7 @@ import ssl
 
 from lib.harness import wait_for
 from lib.procedure import printed_commands
-from system.week.company import BACKENDS, MEMBERS, ROOT
+from system.week.helpers.company import BACKENDS, MEMBERS, ROOT
 
 
 def get(company, host, path):

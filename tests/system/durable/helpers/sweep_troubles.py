@@ -10,8 +10,8 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from system.durable import fail_at_step
-from system.durable.sweep_bench import DISK_SIZE, Trouble, shell
+from system.durable.helpers import fail_at_step
+from system.durable.helpers.sweep_bench import DISK_SIZE, Trouble, shell
 
 
 def by_call(**calls_by_error):

@@ -15,7 +15,7 @@ import itertools
 import re
 import signal
 
-from system.durable.sweep_bench import Trouble
+from system.durable.helpers.sweep_bench import Trouble
 
 FAULTS = "crash", "untrue", "stuck", "harm"
 

@@ -1,8 +1,8 @@
 """Directories from `copse init`, and how the tests send them to `copse service install`."""
 import os
 
-from hosts import CLIENT
 from lib.harness import PATIENCE_S
+from system.service.helpers.hosts import CLIENT
 
 EXISTING = "COPSE_INITIAL_CLUSTER_STATE=existing\n"
 RENEWAL = "cert.pem ca.pem"

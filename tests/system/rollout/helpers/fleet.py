@@ -1,7 +1,7 @@
 """The reports of a large fleet, written without running its machines."""
 import json
 
-from system.rollout.machines import TTL_S, stamp
+from system.rollout.helpers.machines import TTL_S, stamp
 
 
 def write(server, values, **more):

@@ -9,7 +9,7 @@ from lib import forks
 from lib.harness import PATIENCE_S
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-DATA = os.path.join(HERE, "etcd")
+DATA = os.path.join(os.path.dirname(HERE), "etcd")
 ROOT = "root:root secret"
 
 

@@ -4,7 +4,7 @@ import os
 from collections.abc import Callable
 
 from lib.harness import PATIENCE_S
-from system.durable.sweep_states import files, init_directory, keys, stored
+from system.durable.helpers.sweep_states import files, init_directory, keys, stored
 
 # Each job finds these in the store.
 KEYS = {"/app/a": "old a", "/app/gone": "old", "/app/sub/b": "a value that outgrows a parser's first buffer",
