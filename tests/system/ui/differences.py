@@ -5,8 +5,8 @@ import json
 import random
 import sys
 
-from browser import CTRL
 from lib.member import Member
+from system.ui.browser import CTRL
 from system.ui.helpers.tab import Tab, go, look_at, main, put, retype
 
 ROWS = "(diff => diff && [...diff.children].map(e => (e.dataset.line ?? '') + e.textContent.replace(/\\r?\\n$/, '')))"

@@ -3,9 +3,9 @@
 """editor.py [TEST...] - the editor of the web page, and what the page shows and offers before a click."""
 import sys
 
-from browser import CTRL, SHIFT
 from lib.harness import wait_for
 from lib.member import Member
+from system.ui.browser import CTRL, SHIFT
 from system.ui.helpers.machine_reports import report, store
 from system.ui.helpers.tab import Tab, go, look_at, main, nodes_of, put, retype, settle, sign_in
 

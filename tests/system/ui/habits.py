@@ -7,9 +7,9 @@ import pathlib
 import sys
 import time
 
-from browser import CTRL, SHIFT
 from lib.harness import make_case, wait_for
 from lib.member import Member
+from system.ui.browser import CTRL, SHIFT
 from system.ui.helpers.tab import Tab, go, main, nodes_of, put, retype, settle
 
 KEYS = {"app/k": "a\nb\n", "app/other": "1", "free/k": "2"}

@@ -5,8 +5,8 @@ import contextlib
 import json
 import sys
 
-from browser import Navigated
 from lib.member import Member
+from system.ui.browser import Navigated
 from system.ui.helpers.tab import Tab, main
 
 POST = """{

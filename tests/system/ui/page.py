@@ -11,8 +11,8 @@ import socket
 import sys
 import threading
 
+from system.ui.browser import CTRL
 from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, show_short_lived
-from browser import CTRL
 
 from lib.harness import wait_for
 from lib.member import Member
