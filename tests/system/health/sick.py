@@ -28,7 +28,7 @@ NOT_MET = [
      "The member waits 7 s for a leader, as etcd does. They give up before that, or stay after its error."),
     (".*_(disk_hung|cannot_call|cannot_be_called|slow_link|frozen)", "(etcdctl|python-etcd) writes once",
      "They repeat a write that has got no response, though the member may have forwarded it."),
-    (".*_cannot_call|leader_disk_hung", "lock-by-proxy",
+    (".*_(cannot_call|disk_hung)", "lock-by-proxy",
      "The member answers the proxy's probes, and notices that it is sick too late for a lock with the default TTL."),
     (".*_frozen", "etcdctl-5s (reads|writes)", "It spends all its time on the first member."),
 ]
