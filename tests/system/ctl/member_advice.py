@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick address
-"""When a change of members gets a warning or a next step, and when it gets none."""
+"""When a change of members is refused or gets a next step, and when it is not."""
 import json
 import os
 import sys
@@ -18,14 +18,14 @@ NO_LOGIN = 401, '{"errorCode":110,"message":"The request requires user authentic
 
 
 class TwoMembers(MockMember):
-    """The member ID has the PEER_URLS, and the other has no TLS."""
+    """The member ID has the PEER_URLS, and the other one has OTHER_URL."""
 
-    def __init__(self, response, peer_urls):
-        self.peer_urls = peer_urls
+    def __init__(self, response, peer_urls, other_url="http://127.0.0.1:2"):
+        self.peer_urls, self.other_url = peer_urls, other_url
         super().__init__(response)
 
     def get(self, _target):
-        rows = (ID, "m0", self.peer_urls), ("1", "m1", ["http://127.0.0.1:2"])
+        rows = (ID, "m0", self.peer_urls), ("1", "m1", [self.other_url])
         return 200, json.dumps({"members": [{"id": id_, "name": name, "peerURLs": urls, "clientURLs": [self.url]} for id_, name, urls in rows]})
 
 
@@ -36,19 +36,21 @@ def member(url, *words, name="copse"):
         return forks.run([program, *PATIENT, "--no-sync", "--endpoints", url, "member", *words], environment())
 
 
-def test_only_an_update_that_ends_tls_gets_a_warning():
-    for old, new, name, warns in (([HTTPS], HTTP, "copse", True), ([HTTPS], HTTPS + "," + HTTP + "0", "copse", True),
-                                  ([HTTPS], HTTPS + "0", "copse", False), ([HTTP], HTTP + "0", "copse", False),
-                                  ([HTTPS, HTTP + "0"], HTTP, "copse", False), ([], HTTP, "copse", False), ([HTTPS], HTTP, "etcdctl", False)):
-        with TwoMembers((204, ""), old) as server:
-            done = member(server.url, "update", ID, new, name=name)
-            assert (done.returncode, "without TLS" in done.stderr) == (0, warns), (old, new, name, done)
+def test_http_is_refused_while_all_members_use_https():
+    for words in ("add", "m2", HTTP), ("add", "m2", HTTP.upper()), ("update", ID, HTTP), ("update", ID, HTTPS + "," + HTTP + "0"):
+        with TwoMembers((204, ""), [HTTPS], HTTPS + "2") as server:
+            done = member(server.url, *words)
+            assert done.returncode == 1 and "give --allow-http" in done.stderr and not server.seen, (words, done)
 
 
-def test_an_update_that_fails_gets_no_warning():
-    with TwoMembers((409, '{"message":"etcdserver: peerURL exists"}'), [HTTPS]) as server:
-        done = member(server.url, "update", ID, HTTP)
-        assert done.returncode != 0 and "without TLS" not in done.stderr and len(server.seen) == 1, done
+def test_http_is_accepted_if_it_is_meant_or_already_in_use():
+    for own, other, words, name in (([HTTPS], HTTPS + "2", [HTTP, "--allow-http"], "copse"), ([HTTPS], HTTPS + "2", [HTTP], "etcdctl"),
+                                    ([HTTPS], HTTPS + "2", [HTTPS + "0"], "copse"), ([HTTPS], HTTP + "2", [HTTP], "copse"),
+                                    ([HTTPS, HTTP + "0"], HTTPS + "2", [HTTP], "copse")):
+        for command, response in (("add", "m2"), (201, '{"id":"1"}')), (("update", ID), (204, "")):
+            with TwoMembers(response, own, other) as server:
+                done = member(server.url, *command, *words, name=name)
+                assert (done.returncode, len(server.seen)) == (0, 1), (command, own, other, words, name, done)
 
 
 def test_only_a_change_that_the_cluster_cannot_bear_leads_to_status():
