@@ -11,9 +11,6 @@ from lib.procedure import Manual
 
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 PAGES = Manual().pages
-# Released programs send their users to operate.md for these.
-RELEASED = ("A new member does not come up", "Begin again", "Copy a member's files", "Install a member's files by hand",
-            "Set a member's data aside", "Without a root login")
 
 
 def has_section(page, title):
@@ -31,7 +28,7 @@ def named_in_c(source):
 
 def test_the_sections_that_messages_name_exist():
     named = {pair for path in TOP.glob("src/**/*.[ch]") for pair in named_in_c(path.read_text(encoding="utf-8"))}
-    assert {*RELEASED, "All addresses have changed", "Restore a backup"} <= dict(named).keys()
+    assert {"Begin again", "Copy a member's files", "Repair without systemd", "Restore a backup"} <= dict(named).keys()
     assert [(title, page) for title, page in named if not has_section(page, title)] == []
 
 
@@ -41,10 +38,10 @@ def test_the_sections_that_manual_pages_name_exist():
     assert named and [(title, page) for title, page in named if not has_section(page, title)] == []
 
 
-def test_the_titles_that_released_programs_name_lead_on():
-    for title in RELEASED:
-        link = re.search(r"\[%s\]\(([\w-]+\.md)#" % title, PAGES["operate.md"])
-        assert has_section(link[1] if link else "operate.md", title), title
+def test_no_message_names_a_page_that_is_gone():
+    sources = [path for pattern in ("src/**/*.[ch]", "src/**/*.py", "src/**/*.js", "man/*.[1-8]") for path in TOP.glob(pattern)]
+    named = {page for path in sources for page in re.findall(r"(?<![\w/-])(?:doc/)?([a-z][a-z-]+\.md)\b", path.read_text(encoding="utf-8"))}
+    assert "repair.md" in named and named - set(PAGES) == set()
 
 
 if __name__ == "__main__":

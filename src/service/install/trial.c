@@ -36,7 +36,6 @@ static int read_and_check(struct install *in)
     struct host *next = &in->next;
 
     next->command = in->host->command;
-    next->steps_by_hand = in->host->steps_by_hand;
     next->unit = in->host->unit;
 
     int rv = host_try_settings(next, trial);

@@ -1,10 +1,10 @@
-"""The procedures of doc/operate*.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
+"""The procedures of doc/operate.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
 import copy
 import re
 
 from booted.helpers.systemd_machines import eventually, on, sh, ssh, write
 from booted.procedures.site import ADMIN, MACHINE, SUDO_USER, Member
-from booted.procedures.steps import Printed, Steps, address_of, procedure
+from booted.procedures.steps import Printed, Steps, address_of, job, procedure
 
 
 def as_member(host):
@@ -35,9 +35,9 @@ def run_another_server(host):
     eventually(ssh(host, "copse set /earlier 1"))
 
 
-def reuse(site, host, for_a_new_cluster=False):
+def reuse(site, host):
     with Steps(site, "reuse-host") as steps:
-        steps.cast(hosts={"the used host": [host]}, conditions={"if you are setting up a new cluster": for_a_new_cluster})
+        steps.cast(hosts={"the used host": [host]})
         steps.type()
 
 
@@ -62,7 +62,7 @@ def set_up(site, kind):
         run_another_server(used)
         on(used, "echo COPSE_JOIN=10.0.0.99 >>/etc/default/copse && cd /etc/copse && echo name: earlier >copse.yaml && echo earlier >ca.pem && "
            "touch key.pem && echo COPSE_CONFIG_FILE=copse.yaml >service.env")
-        reuse(site, used, for_a_new_cluster=True)
+        reuse(site, used)
         if site.kind == "init":
             Printed(site, "prod " + addresses(site.members)).type()
         else:
@@ -169,55 +169,55 @@ def change_setting(site, steps):
             on(member.host, "sed -i /^COPSE_MAX_MEMORY=/d /etc/default/copse")
 
 
-@procedure("own-wal-disk", when=lambda site: not all(site.has_wal_dir(m.host) for m in site.members))
-def own_wal_disk(site, steps):
+@job("own-wal-disk", when=lambda site: not all(site.has_wal_dir(m.host) for m in site.members))
+def own_wal_disk(site):
+    """Later procedures then meet members that have a --wal-dir."""
     for member in site.members:
         if not site.has_wal_dir(member.host):
-            steps.cast(m1=member)
-            steps.type()
+            on(member.host, """set -e; install -d -o copse -g copse -m 700 /srv/copse-wal
+                mkdir -p /etc/systemd/system/copse.service.d
+                printf '[Service]\\nReadWritePaths=/srv/copse-wal\\n' >/etc/systemd/system/copse.service.d/wal.conf
+                systemctl daemon-reload; systemctl stop copse
+                mv /var/lib/copse/member/wal/* /srv/copse-wal/; rmdir /var/lib/copse/member/wal
+                echo COPSE_WAL_DIR=/srv/copse-wal >>/etc/default/copse; systemctl start copse""")
+            site.wait_until_up()
 
 
-def move_as_printed(site, steps, old, new):
-    same_host = new.host not in site.servers
+def move_as_printed(site, old, host):
+    new, same_host = old.at(host), host not in site.servers
     site.env["SAME_HOST"] = "yes" if same_host else ""
-    printed = steps.printed_instead("prod --move " + addresses([new]), same_host)
+    printed = Printed(site, "prod --move " + addresses([new]), same_host)
     printed.type(through="service disable")
     if same_host:
         site.change_address(old.host)
     printed.type()
-
-
-def move_by_hand(site, steps, old, new):
-    asked = site.random.choice([m for m in site.members if m != old] or [old])
-    steps.cast(m1=asked, m2=old, m5=new, hosts={"the old host": [old], "the new host": [new]})
-    stop = steps.number_of("service disable")
-    steps.type_before(stop + 1)
-    if new.host not in site.servers:
-        steps.skip(*range(stop, int(re.search(r"go on with step (\d+)", steps.steps[stop - 1].text)[1])))
-        site.change_address(old.host)
-    steps.type_before(steps.number_of("systemctl enable"))
-    for equip in site.equip:
-        equip(new)
-
-
-@procedure("move-member", when=lambda site: site.spare_hosts())
-def move_member(site, steps):
-    move_to(site, steps, site.random.choice(site.members), site.random.choice(site.spare_hosts()))
-
-
-@procedure("change-address", types="move-member")
-def change_address(site, steps):
-    member = site.random.choice(site.members)
-    move_to(site, steps, member, site.other_address(member.host))
-
-
-def move_to(site, steps, old, host):
-    new = old.at(host)
-    move = move_as_printed if site.kind == "init" else move_by_hand
-    move(site, steps, old, new)
     site.members[site.members.index(old)] = new
-    steps.type_rest()
     update_endpoints(site)
+
+
+def record_new_address(site, member):
+    """Restarts a member that has its new settings, and updates the list of the cluster."""
+    asked = site.random.choice([m for m in site.members if m != member] or [member])
+    on(member.host, "systemctl restart --no-block copse")
+    eventually("copse --no-sync --endpoints %s member update %s %s" % (asked.client_url, member.name, member.peer_url))
+    update_endpoints(site)
+
+
+@job("move-member", when=lambda site: site.kind == "init" and site.spare_hosts())
+def move_member(site):
+    move_as_printed(site, site.random.choice(site.members), site.random.choice(site.spare_hosts()))
+
+
+@job("change-address", when=lambda site: site.kind == "init" or len(site.members) >= 3)
+def change_address(site):
+    old = site.random.choice(site.members)
+    if site.kind == "init":
+        move_as_printed(site, old, site.other_address(old.host))
+        return
+    new = old.at(site.change_address(old.host))
+    site.members[site.members.index(old)] = new
+    give_settings(site, new, old_host=old.host, names_all=True)
+    record_new_address(site, new)
 
 
 @procedure("give-settings", when=lambda site: site.kind == "init")
@@ -230,31 +230,6 @@ def copy_files(site, steps):
     steps.cast(texts={"service install": "service install --overwrite"})
     steps.type(2)
     assert edit in on(member.host, "cat /etc/copse/copse.yaml.old-*") and edit not in on(member.host, "cat /etc/copse/copse.yaml")
-
-
-@procedure("install-by-hand", when=lambda site: site.kind == "init")
-def install_by_hand(site, steps):
-    member, edit = site.random.choice(site.members), "# edited on the host"
-    on(member.host, "echo '%s' >>/etc/copse/copse.yaml" % edit)
-    steps.cast(m3=member, conditions={"in a renewal": False, "in other cases": True, "if the cluster is new": False})
-    assert edit in steps.type(1)[ADMIN]
-    steps.type_rest()
-    assert edit in on(member.host, "cat /etc/copse/copse.yaml.old") and edit not in on(member.host, "cat /etc/copse/copse.yaml")
-
-
-@procedure("begin-again", when=lambda site: site.has_first_password and site.accounts == (site.kind == "init"))
-def begin_again(site, steps):
-    backups, host = "/var/backups/copse", site.members[0].host
-    on(host, "mkdir -p {0} && touch {0}/09.jsonl {0}/09.jsonl.kept".format(backups))
-    steps.cast(m1=site.members[0], hosts={"the host of the backup timer": [host]}, conditions={"if you have one": True})
-    steps.type(1)
-    site.announce_loss(0)
-    site.founders = list(site.members)
-    steps.type_rest()
-    on(host, "test ! -e {0}/09.jsonl && ls {0}/*/09.jsonl {0}/*/09.jsonl.kept && rm -r {0}".format(backups))
-    if site.accounts:
-        site.add_account()
-    on(MACHINE, "systemctl try-restart 'copse-pull@*' 'copse-register@*'")
 
 
 @procedure("set-data-aside", when=lambda site: site.spare_hosts())
@@ -288,15 +263,6 @@ def remove_member(site, steps):
     site.members.remove(member)
     remove(site, steps, member)
     update_endpoints(site)
-
-
-@procedure("undo-removal", when=lambda site: site.kind == "init" and len(site.members) > 1)
-def undo_removal(site, steps):
-    member = site.random.choice(site.members)
-    sh("copse init prod --remove " + member.name)
-    steps.cast(m3=member)
-    steps.type()
-    assert sh("cat prod/%s/key.pem" % member.name) == on(member.host, "cat /etc/copse/key.pem")
 
 
 def add(site, steps, count=1):

@@ -47,8 +47,11 @@ def run(site, name):
     begin = time.monotonic()
     site.transcript.clear()
     assert PROCEDURES[name].applies(site), "the precondition of %s does not hold" % name
-    with Steps(site, PROCEDURES[name].types) as steps:
-        PROCEDURES[name].run(site, steps)
+    if PROCEDURES[name].types:
+        with Steps(site, PROCEDURES[name].types) as steps:
+            PROCEDURES[name].run(site, steps)
+    else:
+        PROCEDURES[name].run(site)
     site.check_that_no_member_would_found()
     writes = site.check()
     print("ok   %s (%.0f s; then %d members, %d writes)" % (name, time.monotonic() - begin, len(site.members), writes))

@@ -8,7 +8,7 @@ import re
 
 from booted.helpers.systemd_machines import attempt, eventually, on, sh, ssh, write
 from booted.procedures.site import MACHINE
-from booted.procedures.steps import Steps, procedure
+from booted.procedures.steps import Printed, Steps, job, procedure
 
 
 def has_tls(url):
@@ -155,7 +155,6 @@ def client_tls(site, steps):
     steps.type(6)
     one_at_a_time(site, steps, 7, 8)
     on(timer_host, "systemctl start copse-backup && rm -r /var/backups/copse /etc/copse/backup.*")
-    steps.type(9)
     for url in plain_urls:
         assert attempt("curl -fsS %s/version" % url).returncode != 0, url + " is still served"
     copy_settings(site, site.members[0], "COPSE_")
@@ -172,38 +171,29 @@ def check_that_members_serve_their_files(site, before):
         assert served == sh("openssl x509 -in %s/%s/cert.pem" % (certificates_of(site), member.name)) and served not in before, member
 
 
-def renew_clients(site):
-    before = on(MACHINE, "cat /etc/copse/ca.pem")
-    with Steps(site, "renew-clients") as steps:
-        steps.cast(texts={"prod": certificates_of(site)})
-        steps.type(1)
-        assert on(MACHINE, "cat /etc/copse/ca.pem") == before
-        steps.type(2)
-    assert on(MACHINE, "cat /etc/copse/ca.pem.old") == before
-    assert on(MACHINE, "cat /etc/copse/ca.pem") == sh("cat %s/ca.pem" % certificates_of(site))
-
-
-@procedure("renew-certificates", when=has_certificates)
-def renew_certificates(site, steps):
+@job("renew-certificates", when=has_certificates)
+def renew_certificates(site):
     before = list(map(served_certificate, site.members))
     with clients_keep_running(site):
-        printed = steps.printed_instead(certificates_of(site) + " --renew")
+        printed = Printed(site, certificates_of(site) + " --renew")
         if not has_tls(site.members[0].client_url):
             printed.replace("https:", "http:")
         printed.type()
         if has_tls(site.members[0].client_url):
-            renew_clients(site)
+            sh("scp %s/ca.pem %s:/etc/copse/" % (certificates_of(site), MACHINE))
     check_that_members_serve_their_files(site, before)
 
 
-@procedure("renew-own-certificates", when=has_certificates, types="renew-certificates")
-def renew_own_certificates(site, steps):
+@job("renew-own-certificates", when=has_certificates)
+def renew_own_certificates(site):
     """init plays the operator's own CA."""
     before = list(map(served_certificate, site.members))
     sh("copse init %s --renew" % certificates_of(site))
-    steps.cast(texts={words: words + certificates_of(site) + "/" for words in ("scp ", "--ca-file ")})
     with clients_keep_running(site):
-        one_at_a_time(site, steps, *steps.repeated())
+        for member in site.members:
+            sh("scp %s/%s/cert.pem %s:/etc/copse/" % (certificates_of(site), member.name, member.host))
+            eventually(ssh(member.host, 'journalctl -u copse --since "@$(stat -c %Y /etc/copse/cert.pem)" | grep tls.reloaded'))
+            site.wait_until_up()
     check_that_members_serve_their_files(site, before)
 
 
@@ -212,10 +202,10 @@ def change_ca(site, steps):
     before, old_ca = list(map(served_certificate, site.members)), sh("cat %s/ca.pem" % certificates_of(site))
     steps.cast(texts={"prod": certificates_of(site)})
     with clients_keep_running(site):
-        steps.type_before(6)
-        one_at_a_time(site, steps, 6)
-        steps.type(7)
-    one_at_a_time(site, steps, 8, 9)
+        steps.type_before(5)
+        one_at_a_time(site, steps, 5)
+        steps.type(6)
+    one_at_a_time(site, steps, 7, 8)
     site.hosts_with_old_ca = list(filter(site.has_run_copse, site.spare_hosts()))
     check_that_members_serve_their_files(site, before)
     for host in MACHINE, *(m.host for m in site.members):
@@ -228,7 +218,6 @@ def init_directory_lost(site, steps):
     sh("rm -r prod")
     steps.cast(m1=site.members[0])
     steps.type()
-    site.has_first_password = False
     with Steps(site, "root-password") as password_steps:
         password_steps.cast(m1=site.random.choice(site.members))
         password_steps.type()

@@ -59,7 +59,6 @@ class Site:
         self.env = os.environ
         self.accounts = kind == "init"
         self.uses_sudo = kind == "init" and size > 1  # for the commands that init prints
-        self.has_first_password = True
         self.servers = list(SERVERS)
         scheme = "https" if kind == "init" else "http"
         self.members = [Member("m%d" % n, host, "%s://%s:2380" % (scheme, host), "%s://%s:2379" % (scheme, host))

@@ -8,15 +8,12 @@ import base64
 import contextlib
 import json
 import os
-import pathlib
-import re
 import sys
-import tempfile
 
-from lib import page, quick_passwords
+from lib import quick_passwords
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.harness import PATIENCE_S, needs, run, wait_for
+from lib.harness import run, wait_for
 from lib.member import Member, Proxy, copse
 from system.trials.helpers.trying import Trial, Watch, listed, offer, refusal, transaction
 
@@ -258,16 +255,6 @@ def test_heartbeats_wake_nobody_and_displace_nothing(_):
         assert m.read("/v2/keys/web?wait=true&recursive=true&waitIndex=%d" % first)["node"]["modifiedIndex"] == first
         lines = [json.loads(line) for line in m.ask("GET", "/v2/watch?tree=/&timeout=0&since=%d" % first).text.splitlines()]
         assert [line["action"] for line in lines] == ["set", "set", "sync"], lines
-
-
-def test_the_example_of_the_manual_page_works(_):
-    needs("curl")
-    manual = pathlib.Path(os.environ["TOP_SRCDIR"], "man/copse-config.1").read_text().replace("\\(aq", "'").replace("\\e", "\\")
-    (example,) = re.findall(r"^(\$ trials=.*?)^\.Ed$", manual, re.M | re.S)
-    steps = page.steps_of("```console\n%s```" % example)
-    with Member() as m, tempfile.TemporaryDirectory() as directory:
-        outputs, ended = page.outputs_of(steps, directory, os.environ, page.Ports({2379: m.port}), PATIENCE_S)
-    assert len(steps) > 5 and ended and not page.wrong_steps(steps, outputs), outputs
 
 
 if __name__ == "__main__":

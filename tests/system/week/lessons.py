@@ -20,11 +20,10 @@ echo $$ >"$2"
 wait
 """
 NAMED = {COMPUTER: [COMPUTER], "`m1`": [M1], "`web1`": ["web1"], "the host of the backup timer": [M1], "each host with a timer": [M1],
-         "each machine": []}
-PLAIN_PAGE = "start-server", "open-server", "set-password", "cron-job-plain", "backup-timer-local", "copy-backups", "log-in-from-elsewhere"
+         "each member": [M1], "each machine": []}
+PLAIN_PAGE = "start-server", "open-server", "set-password", "backup-timer-local", "copy-backups", "log-in-from-elsewhere"
 RUN_TIMER = with_stand_ins("systemctl start copse-backup")
-# A new timer has no backup of a Thursday yet.
-TODAY = {"Thu.jsonl": "latest.jsonl"}
+WITHOUT_TLS = {" --cacert /etc/copse/ca.pem": "", "https:": "http:", "ssh web1 ${SUDO-} 'tee": "# "}
 # secure-later.md shows three members.
 ONE_MEMBER = {" m2=10.0.0.2 m3=10.0.0.3": "", ",https://10.0.0.2:2379,https://10.0.0.3:2379": "", "3 of 3": "1 of 1",
               "http://10.0.0.2:2379": "http://10.0.0.1:2379", "runuser -u copse -- ": ""}
@@ -59,7 +58,7 @@ class Reader(PlainHosts):
                 printed = self.must(COMPUTER, "exec 2>&1\n" + chain)
                 assert re.search(r"reports? `(.*?)`", step.text)[1] in printed
             for block in step.blocks:
-                for host in NAMED[block.hosts]:
+                for host in [replacements["10.0.0.4"]] if block.hosts == "`m4`" else NAMED[block.hosts]:
                     printed = self.type_block(host, block, replacements)
         return printed
 
@@ -109,7 +108,8 @@ def type_the_backup_page(reader):
     reader.follow("copy-backups")
     assert reader.must(COMPUTER, "find backups -type f -perm /077; grep -c /demo/app/port backups/latest.jsonl") == "1\n"
     check_that_m1_does_not_start_without_its_data(reader.lan)
-    reader.follow("restore-server", replacements=TODAY)
+    reader.must(COMPUTER, "cp backups/latest.jsonl monday.jsonl")
+    reader.follow("restore", replacements=ONE_MEMBER)
 
 
 def type_one_file(reader):
@@ -126,12 +126,6 @@ def type_the_later_lessons(reader):
     type_one_file(reader)
     reader.type_console([step for step in steps_of("security.md") if step.is_shown()])
     assert reader.must(COMPUTER, "copse get /motd") == "hello\n"
-
-
-def check_that_the_page_explains_the_warnings(text, printed):
-    named = re.findall(r"^- .*?`(.+?)`", text.partition("a correct run prints")[2].partition("\n## ")[0], re.M)
-    assert [printed.count(message) for message in named] == [3, 1, 1], printed
-    assert "Warning" not in printed.partition("3 of 3 members up")[2]
 
 
 def check_the_grown_cluster(reader, scheme):
@@ -153,8 +147,8 @@ def test_after_the_page_with_tls(lan):
     reader.must("web1", "mkdir /etc/copse/pull")
     type_the_later_lessons(reader)
 
-    check_that_the_page_explains_the_warnings(reader.manual.pages["one-to-three.md"], reader.follow("grow-with-tls"))
-    reader.type_console(steps_of("one-to-three.md"))
+    assert "Warning" not in reader.follow("grow-with-tls").partition("3 of 3 members up")[2]
+    reader.type_console(steps_of("server.md"))
     check_the_grown_cluster(reader, "https")
 
 
@@ -162,11 +156,15 @@ def test_after_the_page_with_plain_http(lan):
     reader = Reader(lan)
     for name in PLAIN_PAGE:
         reader.follow(name)
-    check_the_cron_job(reader, M1)
+    reader.follow("cron-job", replacements=WITHOUT_TLS)
+    check_the_cron_job(reader, "web1")
     type_the_later_lessons(reader)
 
-    reader.must(M1, "echo COPSE_LISTEN_PEER_URLS=http://127.0.0.1:2380 >>/etc/default/copse")  # as server-reference.md offers
-    reader.type_console(steps_of("plain-server.md") + steps_of("one-to-three.md"))
+    reader.follow("grow-single")
+    for n in 2, 3:
+        member = {",10.0.0.4": "", ",http://10.0.0.4:2379": "", "m4": f"m{n}", "10.0.0.4": f"10.0.0.{n}", "4 of 4": f"{n} of {n}"}
+        reader.follow("add-member", range(2, 6), member)
+    reader.type_console(steps_of("server.md"))
     check_the_grown_cluster(reader, "http")
 
 
@@ -176,7 +174,7 @@ def test_after_tls_was_added(lan):
         reader.follow(name)
     reader.follow("make-certificates", replacements=ONE_MEMBER)
     reader.follow("peer-tls", [1, 2, 3, 5, 6, 7, 8], ONE_MEMBER)  # step 4 is for three or more members
-    reader.follow("client-tls", range(1, 9), ONE_MEMBER)  # step 9 is for those who deliver files
+    reader.follow("client-tls", replacements=ONE_MEMBER)
     reader.must(M1, RUN_TIMER)
     type_the_later_lessons(reader)
 
@@ -187,7 +185,7 @@ def test_a_server_for_one_host_is_complete_and_survives_the_loss_of_its_host(lan
     reader.must(M1, re.search(r"If that is all you need, run `(.*?)`", reader.manual.pages["plain-server.md"])[1])
     reader.must(M1, with_stand_ins("systemctl restart copse"))
     wait_for(lambda: reader.attempt(M1, "copse get --quorum /motd").stdout == "hello\n", "the server does not restart", pause_s=0.2)
-    for name in "set-password", "cron-job-plain", "backup-timer-local", "backup-timer-local", "copy-backups":
+    for name in "set-password", "backup-timer-local", "backup-timer-local", "copy-backups":
         reader.follow(name)  # the steps of the timer must work twice
     backups = lan.top / "backups"
     latest = (backups / "latest.jsonl").read_bytes()
@@ -196,8 +194,9 @@ def test_a_server_for_one_host_is_complete_and_survives_the_loss_of_its_host(lan
     password = reader.must(M1, "cat root.password").strip()
     check_that_m1_does_not_start_without_its_data(lan)
     reader.reinstall(M1)
-    reader.follow("replace-host", replacements={"COPSE_NAME=m1 COPSE_ADDRESS=10.0.0.1 ": "", **TODAY})
-    reader.follow("restore-server", range(1, 5), TODAY)
+    reader.must(M1, "echo COPSE_INITIAL_CLUSTER_STATE=existing >>/etc/default/copse")  # it has no name and no address
+    reader.must(COMPUTER, "cp backups/latest.jsonl monday.jsonl")
+    reader.follow("restore", range(2, 6))
     wait_for(lambda: reader.attempt(M1, "copse -u root:%s get --quorum /motd" % password).stdout == "hello\n", "no key", pause_s=0.2)
     assert lan.sh("curl -s http://10.0.0.1:2379/health").returncode == 7  # the connection is refused
 

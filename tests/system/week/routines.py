@@ -49,7 +49,7 @@ def step(*warnings, hurries=False):
     return register
 
 
-# ---- members: operate-plain.md and repair.md ----
+# ---- members: operate.md and repair.md ----
 
 def restart(day, m):
     day.stop_member(m)

@@ -12,7 +12,7 @@ HOSTS = M1, M2, M3 = "10.0.0.1", "10.0.0.2", "10.0.0.3"
 M4 = "10.0.0.4"
 COMPUTER = "your computer"
 NAMED = {COMPUTER: [COMPUTER], "`m1`": [M1], "`m2`": [M2], "`m3`": [M3], "`m4`": [M4],
-         "each member": HOSTS, "each member that you can reach": HOSTS,
+         "each member": HOSTS, "the used host": HOSTS, "each member that you can reach": HOSTS,
          "each member that has lost its data": [M2, M3], "the host of the backup timer": [M1], "each machine": []}
 TRUE = {"with plain settings", "for each member", "if you have one", "with three or more members", "if the host still exists"}
 FALSE = {"after `copse init`", "if the address of `m1` is new"}
