@@ -18,3 +18,7 @@ document_reader *document_reader_for(struct span name);
  * `d->place.origin` first. */
 bool document_read(struct document *d, document_reader *read, struct span name,
                    struct span text) CP_MUST_CHECK;
+/* Checks a text that is to be stored whole: it must be readable, and have values unless
+ * `allows_empty`. Only the error and the warnings of `d` change. Set `d->place.origin` first. */
+bool document_check(struct document *d, document_reader *read, struct span text,
+                    bool allows_empty) CP_MUST_CHECK;

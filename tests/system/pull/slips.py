@@ -8,7 +8,7 @@ import tempfile
 
 from lib.harness import PATIENCE_S, run
 from lib.member import environment
-from system.pull.helpers.machine import Machine, content
+from system.pull.helpers.machine import Machine
 from system.rollout.helpers.machines import on_a_terminal
 
 CHECK = "--check", "test -d {}"
@@ -75,39 +75,6 @@ def test_an_option_may_be_overridden():
         assert warnings(m, "pull", "--format", "json", "--format", "env", "--check", "true", "--check", "true", "/web", "dest") == ""
         (m.home / "pull.yaml").write_text("key: /web\ndest: other\ncheck: exit 1\n")
         assert warnings(m, "pull", "--config-file", "pull.yaml", "--check", "true") == ""
-
-
-def test_an_env_file_in_one_variable():
-    with Machine() as m:
-        m.store({"app.env": "A=1\nB=2\n", "app.json": '{"a":"b=c"}', "stage.env": "production"})
-        assert "add --typed" in warnings(m, "run", "/web/app.env", "--", "printenv", "app_env")
-        check_that_only_people_are_warned(m, "run", "/web/app.env", "--", "true")
-        assert m.ctl("run", "--typed", "/web/app.env", "--", "printenv", "B").stdout == "2\n"
-        for words in "--typed /web/app.env", "--typed=false /web/app.env", "/web/app.json", "/web/stage.env":
-            assert warnings(m, "run", *words.split(), "--", "true") == "", words
-
-
-def test_a_new_directory_with_the_name_of_a_document():
-    with Machine() as m:
-        m.store({"port": "80"})
-        for name in "app.yaml", "app.json", "app.env":
-            assert "--format" in warnings(m, "pull", "/web", name)
-            assert content(m.home / name) == {"port": b"80"}
-        (m.home / "app.json/port").unlink()
-        (m.home / "app.json").rmdir()
-        m.store({"port": "81"})
-        for words in "/web app.yaml", "/web conf.d", "/web meant.yaml/", "/web/port port.yaml", "--format json /web app.json":
-            assert warnings(m, "pull", *words.split()) == "", words
-        assert warnings(m, "pull", "--check", "false", "/web", "refused.yaml", status=6) == ""
-        assert warnings(m, "pull", "/web", "etcdctl.yaml", as_etcdctl=True) == ""
-        assert "--format" in m.ctl("pull", "/web", "cron.yaml").stderr
-        m.store({"port": "82"})
-        assert m.ctl("pull", "/web", "cron.yaml").stderr == ""
-
-        m.put("/templates/app.j2", "{{ port }}")  # --format would be refused here
-        assert "a single template" in m.ctl("pull", "--template", "/templates", "/web", "tree.json").stderr
-        assert m.ctl("pull", "--template", "/templates/app.j2", "/web", "one.json").stderr == ""
-        assert (m.home / "one.json").read_text() == "82"
 
 
 def test_a_pushed_file_that_only_its_owner_may_read():

@@ -18,7 +18,7 @@ from system.pull.helpers.machine import REPORT, Machine, content
 from system.rollout.helpers.machines import on_a_terminal
 
 YAML = r"printf '# kept\nport: 80\n' >app.yaml"
-SPLIT = YAML + "; copse push app.yaml /app.yaml"
+SPLIT = YAML + "; copse push --format yaml app.yaml /app.yaml"
 HAS_YAML = "copse pull /app.yaml out && cmp app.yaml out"
 REPO = "mkdir d; echo 1 >d/a"
 GIT = REPO + "; git init -q d; git -C d add a"
@@ -59,7 +59,6 @@ def test_commands_work_as_they_stand():
     name = "n=%s; " % shlex.quote(AWKWARD)
     with Machine() as m, Shell() as shell:
         for setup, push, goal in (
-            ("echo a >a.conf", 'a.conf "/$n/"', 'copse push a.conf "/$n/a.conf"'),
             ('echo 1 >"$n"; copse set "/d/$n/b" 1; copse set /d/other 1', ". /d", "copse push . /d; copse get /d/other"),
             ('mkdir "$n"; echo 1 >"$n/a"; copse set "/top/$n" 1', ". /top", "copse push . /top"),
             (REPO + '; copse mkdir --ttl 900 "/$n"', 'd "/$n"', 'copse push d "/$n"; copse get "/$n/a"'),
@@ -102,12 +101,13 @@ def add_options(rows):
 
 def test_options_mend_the_command():
     add_options((
-        (YAML, "copse push %s app.yaml /app.yaml", HAS_YAML),
+        ("echo '{\"a\": 1}' >app.json", "copse push %s app.json /app.yaml", "copse get /app.yaml"),
+        (SPLIT, "copse push %s app.yaml /app.yaml", HAS_YAML),
         (SPLIT, "copse push --format raw %s app.yaml /app.yaml", HAS_YAML),
-        (YAML + "; copse set /app.yaml old", "copse push %s app.yaml /app.yaml", HAS_YAML),
+        (YAML + "; copse set /app old", "copse push %s app.yaml /app", "copse get /app | grep kept"),
         ("echo 'a: [' >app.yaml", "copse push %s app.yaml /app", "copse get /app"),
-        ("echo '[1]' >app.yaml", "copse push %s app.yaml /app.yaml", HAS_YAML),
-        ("echo 'a/b: 1' >app.yaml", "copse push %s app.yaml /app.yaml", HAS_YAML),
+        ("echo '[1]' >app.yaml", "copse push %s app.yaml /app", "copse get /app"),
+        ("echo 'a/b: 1' >app.yaml", "copse push %s app.yaml /app", "copse get /app"),
         ("echo A=1 >.env.prod; copse set /env/B 2", "copse push %s .env.prod /env", "copse get /env/A; copse get /env/B"),
         (REPO + "; copse set /d 1", "copse push %s d /d", "copse get /d/a"),
         ("mkdir d", "copse push %s d /d", "copse ls /d"),
@@ -132,8 +132,9 @@ def test_parts_of_commands_lead_to_the_goal():
             (SPLIT + "; touch out", "copse pull /app.yaml out", "push it again with (--format raw)", "copse push %s --delete app.yaml /app.yaml", HAS_YAML),
             (SPLIT + "; copse pull /app.yaml out; copse push --format raw --delete app.yaml /app.yaml", "copse pull /app.yaml out",
              r"(\w+): is .* move the directory away", "mv %s old", HAS_YAML),
-            ("echo '{a: [], b: 1}' >app.yaml", "copse push app.yaml /app", r"(--format \w+) .* new key", "copse push %s app.yaml /app.yaml", HAS_YAML),
-            ("seq -f 'k%g: 1' 4097 >app.yaml", "copse push app.yaml /app.yaml", r"(--format \w+)", "copse push %s app.yaml /app.yaml", HAS_YAML),
+            ("echo '{a: [], b: 1}' >app.yaml", "copse push app.yaml /app", r"push it (without --format) to a new key",
+             "copse push app.yaml /app.yaml # %s", HAS_YAML),
+            ("seq -f 'k%g: 1' 4097 >app.yaml", "copse push app.yaml /app", r"(--format \w+)", "copse push %s app.yaml /app.yaml", HAS_YAML),
             ("copse set /k v", "copse pull /k -", "run: (.*) KEY", "%s /k >out", "grep v out"),
             (SPLIT, "copse pull --layer /no /app.yaml out", r"name it with (\S+)", "copse pull --layer /no %s /no /app.yaml out", "test -d out"),
         ):
@@ -150,20 +151,6 @@ def test_no_other_command_is_advised_for_a_large_file():
 def test_a_slash_after_a_directory_gets_no_warning():
     with Machine() as m, Shell() as shell:
         User(m, shell, REPO + ";" + YAML).follows("copse push d /d/; copse push app.yaml /app/", "copse get /d/a; copse get /app/port")
-
-
-def test_one_value_replaces_no_keys_if_a_slash_names_their_directory():
-    with Machine() as m:
-        (m.home / "a.conf").write_text("new")
-        m.store({"port": "80"})
-        error = m.ctl("push", "--delete", "a.conf", "/web/", status=1).stderr
-        assert "to store the file in it, push to /web/a.conf;" in error and "Warning" not in error and m.get("/web/port") == "80"
-        m.ctl("push", "--delete", "a.conf", "/web/a.conf")
-        assert (m.get("/web/a.conf"), m.get("/web/port")) == ("new", "80")
-        for tree, name, key in ({"port": "80"}, [], "/web"), ({}, [], "/web/"), ("old", [], "/web/"), ({"port": "80"}, ["etcdctl"], "/web/"):
-            m.replace(tree)
-            program, *words = m.ctl_words("push", "--delete", "a.conf", key)
-            assert on_a_terminal([program, *name, *words], cwd=m.home)[0] == 0 and m.get("/web") == "new"
 
 
 def test_an_edit_by_hand_is_undone_as_advised():
