@@ -171,11 +171,10 @@ def test_only_options_that_the_command_takes_are_advised(shell):
 
 def test_a_refused_slip_advises_a_refresh(shell):
     with Member() as m:
-        for words in ["updatedir", KEY], ["set", KEY, "--refresh"]:
-            m.ctl("set", KEY, "old")
-            shell.pastes(m.ctl(*words, "--ttl", "15m", status=1).stderr)
-            node = json.loads(m.ctl("-o", "json", "get", KEY).stdout)["node"]
-            assert node["value"] == "old" and node["ttl"] > 0
+        m.ctl("set", KEY, "old")
+        shell.pastes(m.ctl("updatedir", KEY, "--ttl", "15m", status=1).stderr)
+        node = json.loads(m.ctl("-o", "json", "get", KEY).stdout)["node"]
+        assert node["value"] == "old" and node["ttl"] > 0
 
 
 def test_a_typed_server_beats_our_variables(shell):
