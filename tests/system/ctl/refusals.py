@@ -12,7 +12,8 @@ from lib.member import Member, environment
 COMPARE, MISSING, NOT_FILE, NOT_DIR, EXISTS, NOT_EMPTY = "101", "100", "102", "104", "105", "108"
 
 # /k has the value v, and an index for which RIGHT stands. /dir has a key, and /empty has none.
-CONDITIONS = [["value", "other"], ["index", "1"], ["value", "v", "index", "1"], ["value", "other", "index", "RIGHT"]]
+CONDITIONS = [["value", "other"], ["index", "1"], ["value", "v", "index", "1"], ["value", "other", "index", "RIGHT"],
+              ["value", ""], ["index", "0"], ["value", "", "index", "0"]]
 
 
 def options(prefix, condition):
@@ -25,11 +26,14 @@ REMOVALS = [
     (["rm", "-r", "--with-index", "1", "/k"], COMPARE),
     (["rm", "-r", "--with-value", "v", "/dir"], NOT_FILE, COMPARE),
     (["rm", "--dir", "--with-index", "1", "/empty"], NOT_FILE, COMPARE),
+    (["rm", "-r", "--with-value", "", "/dir"], COMPARE),
     (["rm", "/empty"], NOT_FILE),
     (["rm", "--dir", "/dir"], NOT_EMPTY),
 ]
 REMOVALS_OF_NOTHING = [
     (["rm", "/missing"], MISSING),
+    (["rm", "--with-value", "", "/missing"], MISSING),
+    (["rm", "--with-index", "0", "/missing"], MISSING),
     (["rm", "--with-value", "v", "/missing"], MISSING, COMPARE),
     (["rm", "--with-index", "RIGHT", "/missing"], MISSING, COMPARE),
 ]
@@ -49,7 +53,8 @@ WRITES = [
 # These would succeed if the lock were held.
 ALLOWED = [["set", "/k", "new"], ["set", "--swap-with-value", "v", "/k", "new"], ["update", "/k", "new"], ["mk", "/new", "new"],
            ["rm", "/k"], ["rm", "-f", "/k"], ["rm", "-rf", "/dir"], ["rm", "-f", "--with-value", "v", "/k"],
-           ["rm", "-f", "--with-index", "RIGHT", "/k"], ["rm", "-f", "/missing"], ["rm", "-f", "--with-value", "v", "/missing"]]
+           ["rm", "-f", "--with-index", "RIGHT", "/k"], ["rm", "-f", "/missing"], ["rm", "-f", "--with-value", "v", "/missing"],
+           ["set", "--swap-with-value", "", "/new", "new"], ["set", "--swap-with-index", "0", "--lease", "/lock", "/new", "new"]]
 
 
 class Site:
