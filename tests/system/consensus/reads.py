@@ -222,15 +222,18 @@ def test_the_client_passes_over_a_member_that_is_cut_off():
         lonely.has("/k", "old")
         cut_off(c, lonely)
         leader.insist("/k", "new")
-        done = read([lonely], "get", "/k")
-        assert done.stdout == "old\n" and done.stderr.startswith("Warning: no majority"), done
-        assert read([lonely], "get", "--quorum", "/k", status=4).stdout == ""
+        for command in "get", "ls":
+            done = read([lonely], command, "/k", status=4)
+            assert done.stdout == "" and "add --quorum=false" in done.stderr, done
+        assert read([lonely], "get", "--quorum=false", "/k").stdout == "old\n"
+        done = read([lonely], "get", "--quorum", "/k", status=4)
+        assert done.stdout == "" and "--quorum=false" not in done.stderr, done
 
         def has_passed_it():
             """The client shuffles the endpoints. On a busy machine the leader can be late, too."""
-            done = read([lonely, leader], "--debug", "get", "/k")
-            assert done.stdout == "new\n" or "Warning: no majority" in done.stderr, done
-            return lonely.url + "/v2/keys" in done.stderr and "Warning" not in done.stderr
+            done = read([lonely, leader], "--debug", "get", "/k", status=None)
+            assert (done.returncode, done.stdout) in ((0, "new\n"), (4, "")), done
+            return lonely.url + "/v2/keys" in done.stderr and done.returncode == 0
         wait_for(has_passed_it, "a read that begins with the member that is cut off")
 
 

@@ -104,27 +104,32 @@ def test_without_a_leader_no_change_of_members_is_advised():
         assert "member remove" not in status_says(m1, "no leader")
 
 
-def test_a_slow_response_is_not_blamed_on_the_majority():
+def test_a_read_outlasts_a_slow_response_or_an_election_but_takes_no_copy():
+    def stall(request):
+        request.rfile.read()  # until the client gives up
+
+    def elect(request):
+        request.reply(500, json.dumps({"errorCode": 300, "message": "Raft Internal Error", "cause": "etcdserver: request timed out"}))
+
     def answer(request):
-        if "quorum=true" in request.path and stalls:
-            stalls.pop()
-            request.rfile.read()  # until the client gives up
+        if "quorum=true" in request.path and troubles:
+            troubles.pop()(request)
         else:
             request.reply(200, json.dumps({"action": "get", "node": {"key": "/k", "value": "v"}}))
 
-    def warning_after(n):
-        stalls[:] = [True] * n
+    def read_after(*failures):
+        troubles[:] = failures
         done = client.ctl("--timeout", "1s", "--endpoints", server.url, "get", "/k", status=None)
-        assert "no majority" not in done.stderr, done
-        return done.stderr if done.stdout == "v\n" else "no value"
-    stalls = []
+        return done.returncode, done.stdout, "--quorum=false" in done.stderr
+    troubles = []
     with Cluster(1) as c, Mock(answer) as server:
         client = c.all[0]
-        wait_for(lambda: warning_after(1) == "", "a second read is not enough")
-        wait_for(lambda: "too slow to confirm" in warning_after(2), "no warning")
+        wait_for(lambda: read_after(stall, elect) == (0, "v\n", False), "the value")
+        wait_for(lambda: read_after(stall, stall, stall) == (4, "", True), "a failure after silence")
+        wait_for(lambda: read_after(elect, elect, elect) == (4, "", True), "a failure without a leader")
 
 
-def test_waiting_for_a_server_that_starts_is_no_reason_to_warn():
+def test_get_waits_for_a_server_that_starts():
     def answer(request):
         if "quorum=true" in request.path and starting:
             starting.pop()
@@ -137,7 +142,7 @@ def test_waiting_for_a_server_that_starts_is_no_reason_to_warn():
     starting = [True] * 4
     with Cluster(1) as c, Mock(answer) as server:
         done = c.all[0].ctl("--endpoints", server.url, "get", "--wait", "3m", "/k", status=None)
-        assert done.stdout == "v\n" and "out of date" not in done.stderr and not starting, done
+        assert done.stdout == "v\n" and not done.stderr and not starting, done
 
 
 if __name__ == "__main__":
