@@ -135,6 +135,9 @@ AC_DEFUN([COPSE_LIBRARIES], [
   COPSE_LIBRARY([GNUTLS], [gnutls >= 3.7], [libgnutls28-dev])
   COPSE_LIBRARY([CRYPT], [libxcrypt >= 4.4], [libcrypt-dev])
   COPSE_LIBRARY([YAML], [yaml-0.1 >= 0.2], [libyaml-dev])
+  # libunistring has no file for pkg-config.
+  AC_CHECK_LIB([unistring], [u16_to_u8], [:], [copse_missing="$copse_missing
+  need libunistring, found none   (Debian and Ubuntu: libunistring-dev)"])
   AC_ARG_ENABLE([unit-tests], [AS_HELP_STRING([--enable-unit-tests],
     [stop when the library of the unit tests is missing (default: leave them out then)])],
     [], [enable_unit_tests=auto])

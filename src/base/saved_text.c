@@ -1,33 +1,32 @@
 #include "base/saved_text.h"
 
-#include "base/json/jsonw.h"
+#include "base/mem.h"
+
+#include <unistd.h>
+#include <unistr.h>
 
 bool saved_text_is_utf16(struct span text)
 {
-    return span_starts(text, SPAN("\xff\xfe")) || span_starts(text, SPAN("\xfe\xff")) ||
-           (text.len >= 2 && (text.ptr[0] == '\0') != (text.ptr[1] == '\0'));
+    return span_starts(text, SPAN("\xff\xfe")) || span_starts(text, SPAN("\xfe\xff"));
 }
 
-/* iconv would need modules that small containers lack. */
+/* libunistring takes the byte order of this machine. iconv would need modules that the static
+ * program lacks. A NUL is no text, and usually means UTF-32. */
 static bool decode_utf16(struct span text, struct buf *out)
 {
-    const unsigned char *bytes = (const unsigned char *)text.ptr;
-    size_t high = bytes[0] == 0xfe || bytes[0] == 0 ? 0 : 1;
-    uint32_t first_half = 0;
+    uint16_t *units = mem_alloc(text.len);
 
-    for (size_t i = 0; i + 1 < text.len; i += 2) {
-        uint32_t unit = (uint32_t)bytes[i + high] << 8 | bytes[i + 1 - high];
-        bool is_first = (unit & 0xfc00) == 0xd800, is_second = (unit & 0xfc00) == 0xdc00;
+    memcpy(units, text.ptr, text.len);
+    if (units[0] != 0xfeff)
+        swab(text.ptr, units, (ssize_t)text.len);
+    buf_reserve(out, text.len / 2 * 3); /* enough, so that the library allocates nothing */
 
-        if (unit == 0 || is_second != (first_half != 0))
-            return false;
-        if (is_second)
-            jsonw_add_rune(out, 0x10000 + ((first_half & 0x3ff) << 10 | (unit & 0x3ff)));
-        else if (!is_first)
-            jsonw_add_rune(out, unit);
-        first_half = is_first ? unit : 0;
-    }
-    return first_half == 0 && text.len % 2 == 0;
+    size_t bytes = out->cap;
+    bool is_valid = u16_to_u8(units, text.len / 2, (uint8_t *)out->ptr, &bytes) != NULL;
+
+    out->len = is_valid ? bytes : 0;
+    mem_free(units);
+    return is_valid && text.len % 2 == 0 && memchr(out->ptr, '\0', out->len) == NULL;
 }
 
 static bool has_plain_line_end(struct span text)

@@ -6,7 +6,7 @@
 #define BYTE_ORDER_MARK    SPAN("\xef\xbb\xbf")
 #define SAVED_TEXT_DAMAGED "this is neither UTF-8 nor valid UTF-16; save it as UTF-8"
 
-/* Judges by the first two bytes. */
+/* Judges by the byte order mark. */
 bool saved_text_is_utf16(struct span text);
 /* Converts UTF-16 to UTF-8 and drops a byte order mark. Line ends become LF, unless some already
  * are: then a CR may be data. Returns false for broken UTF-16. */

@@ -230,6 +230,8 @@ def test_templates_may_be_saved_on_windows(r):
         assert r.delivered("--local-template", "_t", "@/v") == {"each": b"1\n", "b": b"1\n", "copied": content(r.home / "_t/copied")}
         assert r.printed("--local-template", "_t/b.jq", "@/v") == "1\n"
     assert r.delivered("--local-template", "_t", "--render", 'cat "$COPSE_TEMPLATE"', "@/v")["b"] == content(r.home / "_t/b.jq")
+    (r.home / "_t/a.j2").write_bytes("{{ x }}".encode("utf-16-le"))
+    r.fails(1, "save it as UTF-8", "--local-template", "_t", "@/v")
 
 
 def test_a_directory_may_be_a_volume_of_kubernetes(r):
