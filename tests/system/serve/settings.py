@@ -240,7 +240,7 @@ def test_no_advice_takes_the_directory_of_another_user():
         os.makedirs(top + "/own/proxy/cluster.d")
         subprocess.run(["chown", "-R", str(NOBODY), top + "/own"], check=True)
         said = advice(ETCD_DATA_DIR=top + "/etcd/default", COPSE_DEFAULT_DATA_DIR=top + "/own")
-        assert "remove that setting" in said and "To move" not in said, said
+        assert "remove the setting" in said and "To move" not in said, said
 
 
 def forbid_clone3():
