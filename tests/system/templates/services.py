@@ -14,7 +14,7 @@ from lib.harness import needs, run, wait_for
 from lib.member import Member, environment
 from lib.ports import free_port
 from system.pull.helpers.machine import content
-from system.templates.helpers.repository import Repository
+from system.templates.helpers.repository import Repository, needs_jinja
 
 NGINX_CONF = """daemon off; pid nginx.pid; error_log stderr;
 events {}
@@ -80,7 +80,8 @@ def push(r, files):
 
 
 def test_nginx_with_jinja_age_and_an_account():
-    needs("nginx", "j2", "age", "age-keygen", "openssl")
+    needs("nginx", "age", "age-keygen", "openssl")
+    needs_jinja()
     with Member() as m:
         r, port = Repository(m), free_port()
         key = subprocess.run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=site -keyout - -out site.crt "
@@ -118,7 +119,8 @@ def test_nginx_with_jinja_age_and_an_account():
 
 
 def test_nginx_gets_a_file_for_each_site():
-    needs("nginx", "j2")
+    needs("nginx")
+    needs_jinja()
     with Member() as m:
         r, port = Repository(m), free_port()
         web, nginx = Client("http://127.0.0.1:%d" % port), 'nginx -e stderr -p "$PWD" -c nginx.conf'
@@ -143,7 +145,8 @@ def test_nginx_gets_a_file_for_each_site():
 
 
 def test_nginx_follows_registered_backends_with_a_local_template():
-    needs("nginx", "j2")
+    needs("nginx")
+    needs_jinja()
     with Member() as m:
         r, port = Repository(m), free_port()
         web, nginx = Client("http://127.0.0.1:%d" % port), 'nginx -e stderr -p "$PWD" -c nginx.conf'
