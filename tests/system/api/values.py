@@ -16,7 +16,7 @@ from urllib.parse import quote
 from lib.client import FORM, JSON, Client
 from lib.harness import PATIENCE_S, run
 from lib.loop import Loop, looping
-from lib.member import Member, NamedEtcd, Proxy
+from lib.member import Member, Proxy
 from system.api.helpers.keys_connection import Keys
 from system.httpd.helpers.http_library import NEWER
 
@@ -210,42 +210,6 @@ def test_pages_while_others_write():
                     after = page[-1]
                 assert seen == sorted(set(seen)), limit
                 assert set(stays) <= set(seen), (limit, set(stays) - set(seen))
-
-
-def test_an_ignored_body_gets_a_warning():
-    with Member() as server:
-        for body in ({"port": 80}, '{"port":80}'):  # curl --json, and curl -d
-            server.put("/k", "")  # over another value, the write would be refused
-            response = server.ask("PUT", "/v2/keys/k", body)
-            assert response.status == 200 and server.get("/k") == "" and "?raw" in response.headers["Warning"], response
-        server.logs("request.body_ignored")
-        for path, body in (("k", "value="), ("k", "ttl=600"), ("k", None), ("k?raw", {}), ("k?value=1", {}), ("d?dir=true", {})):
-            response = server.ask("PUT", "/v2/keys/" + path, body)
-            assert response.status < 300 and "Warning" not in response.headers and "warning" not in response.text, (path, body)
-
-
-def test_only_the_writer_finds_the_warning_in_the_json():
-    with Member() as server:
-        for method, path, fields in (("PUT", "a", ["action", "node"]), ("PUT", "a", ["action", "node", "prevNode"]),
-                                     ("PUT", "b?noValueOnSuccess=true", ["action"]), ("POST", "queue", ["action", "node"])):
-            response = server.ask(method, "/v2/keys/" + path, {"port": 80})
-            assert list(response.json) == fields + ["warning"] and response.text.endswith("}\n"), response
-            warning = response.json["warning"]
-            assert response.headers["Warning"] == '299 copse "%s"' % warning
-            event = server.ask("GET", "/v2/keys/?wait=true&recursive=true&waitIndex=" + response.headers["X-Etcd-Index"])
-            assert "node" in event.json and "warning" not in event.json
-
-        advice = warning.split(": ", 1)[1]
-        assert "Content-Type: application/x-www-form-urlencoded" in advice and "?raw" in advice
-        server.logs(advice)
-        server.put("/full", "old")
-        assert server.ask("PUT", "/v2/keys/full", {"port": 80}).json["cause"].endswith(advice)
-
-
-def test_under_the_name_etcd_only_the_header_warns():
-    with NamedEtcd() as server:
-        response = server.ask("PUT", "/v2/keys/a", {"port": 80})
-        assert list(response.json) == ["action", "node"] and "?raw" in response.headers["Warning"], response
 
 
 def test_shared_listings_are_never_stale():

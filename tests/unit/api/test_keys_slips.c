@@ -32,7 +32,7 @@ TEST_DEFAULTS(.setup = setup, .teardown = api_teardown);
  * applied during the wait. */
 static void send_slip(const char *meanwhile, enum v2_code code, struct api_result *out)
 {
-    struct api_request rq = put("text");
+    struct api_request rq = put("{}");
     api_handle(&api, 3, &rq, out);
     ck_assert(out->outcome == API_READ && !out->read->any_state);
     if (meanwhile != NULL)
@@ -74,11 +74,21 @@ TEST(a_write_that_is_not_refused_does_not_wait)
 {
     write_at_once("value=new&unknown=1");
     write_at_once("value=&prevvalue=new");
-    write_at_once("text");
+    write_at_once("{}");
+}
+
+TEST(a_lost_body_is_refused_without_a_wait)
+{
+    struct api_request rq = put("text");
+    struct api_result out;
+    api_handle(&api, 3, &rq, &out);
+    ck_assert_int_eq(out.outcome, API_REPLY);
+    ck_assert_int_eq(out.reply.status, 400);
+    api_reply_fini(&out.reply);
 }
 
 TEST(a_member_that_loads_a_snapshot_does_not_look_at_the_key)
 {
     engine.loading = true;
-    write_at_once("text");
+    write_at_once("{}");
 }
