@@ -63,6 +63,8 @@ struct txn_op *txn_list_add(struct txn_list *l);
  * operation that writes a key which is or contains another. Call it when the list is complete. */
 bool txn_keys_apart(struct txn_list *l, unsigned *at);
 
+/* Whether the conditions of T hold in the version V. */
+bool txn_conditions_hold(const struct txn *t, const struct version *v);
 /* Tests the conditions, and then whether each operation of *LIST, the one that they choose, can be
  * done. V2_OK, or the refusal with its cause in OUT. Changes nothing. */
 enum v2_code store_judge_txn(struct store *s, const struct txn *t, const struct txn_list **list,

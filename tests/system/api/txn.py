@@ -104,6 +104,39 @@ def test_body_as_editors_save_it():
         assert server.ask("POST", "/v2/txn", body).status == 200 and server.get("/a") == "1"
 
 
+def test_no_value_is_erased_for_want_of_one():
+    with Member() as server:
+        index = server.put("/k", "precious")
+        for erasing in dict(action="set", ttl=600), dict(action="update", ttl=600), dict(action="update", dir=True, ttl=600):
+            for position in range(3):
+                steps = [write("/a"), dict(action="set", key="/marker")]
+                steps.insert(position, dict(erasing, key="/k"))
+                for name, body in ("then", {"then": steps}), ("else", {"if": [{"key": "/k", "exists": False}], "else": steps}):
+                    status, error = txn(server, **body)
+                    assert (status, error["errorCode"]) == (400, 209), error
+                    assert error["cause"].startswith('%s[%d]: "value" is missing' % (name, position))
+        assert server.index() == index
+
+
+def test_an_operation_that_erases_nothing_needs_no_value():
+    bare = dict(action="set", key="/k")
+    with Member() as server:
+        take(server, "/lock")
+        server.put("/dir/k", "v")
+        for step in (dict(bare, key="/marker"), dict(bare, key="/marker", ttl=600), dict(action="update", key="/marker"),
+                     dict(bare, key="/bound", lease="/lock"), dict(action="update", key="/dir", dir=True, ttl=600)):
+            assert txn(server, then=[step])[0] == 200, step
+        for body, status in (({"then": [write("/k")]}, 200),
+                             ({"then": [dict(bare, value64="")]}, 200),
+                             ({"then": [dict(action="delete", key="/k"), bare]}, 200),
+                             ({"then": [dict(bare, action="create")]}, 412),
+                             ({"if": [{"key": "/k", "exists": False}], "then": [bare]}, 412),
+                             ({"if": [{"key": "/k", "value": "old"}], "then": [], "else": [bare]}, 200),
+                             ({"then": [dict(bare, dir=True)]}, 200)):
+            server.put("/k", "old")
+            assert txn(server, **body)[0] == status, body
+
+
 def test_bad_requests():
     with Member() as server:
         status, body = server.ask("POST", "/v2/txn", "{")

@@ -87,6 +87,23 @@ TEST(a_lost_body_is_refused_without_a_wait)
     api_reply_fini(&out.reply);
 }
 
+TEST(a_transaction_without_a_value_is_judged_by_the_newer_state)
+{
+    struct api_request rq = {.method = V2_M_POST,
+                             .target = SPAN("/v2/txn"),
+                             .body = SPAN("{\"then\":[{\"action\":\"set\",\"key\":\"/k\"}]}")};
+    struct api_result out;
+    write_at_once("value=");
+    api_handle(&api, 3, &rq, &out);
+    ck_assert(out.outcome == API_READ && !out.read->any_state);
+    write_at_once("value=new");
+    out.read->code = V2_OK;
+    api_read_reply(&api, 3, &rq, &out.read, &out);
+    ck_assert_int_eq(out.outcome, API_REPLY);
+    ck_assert_int_eq(out.reply.status, 400);
+    api_reply_fini(&out.reply);
+}
+
 TEST(a_member_that_loads_a_snapshot_does_not_look_at_the_key)
 {
     engine.loading = true;
