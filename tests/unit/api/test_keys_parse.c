@@ -1,10 +1,13 @@
 /* keys_parse by tables: what is refused and with which words; what the rest means. */
+#include "etcd_voice.h"
 #include "rig.h"
 
 #include "api/keys/keys_parse.h"
 #include "base/proto/limits.h"
 
 #include <stdio.h>
+
+TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
 
 struct row {
     enum v2_method method;
