@@ -373,5 +373,8 @@ void log_of_library(void *library, const char *fmt, va_list args)
     if (vsnprintf(line, sizeof(line), fmt, args) < 0)
         return;
     line[strcspn(line, "\r\n")] = '\0';
-    log_at(is_warning(of, line) ? LOG_WARN : LOG_DEBUG, of->event, LOG_S("text", line));
+    if (is_warning(of, line))
+        log_warn(of->event, LOG_S("text", line), LOG_S("do", "nothing, unless clients fail"));
+    else
+        log_debug(of->event, LOG_S("text", line));
 }

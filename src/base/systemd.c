@@ -55,7 +55,8 @@ void systemd_start(struct systemd *s)
     s->fd = connect_to(path);
     if (s->fd < 0)
         log_warn("systemd.deaf", LOG_S("socket", path),
-                 LOG_S("effect", "cannot notify systemd; the start may time out"));
+                 LOG_S("effect", "cannot notify systemd; the start may time out"),
+                 LOG_S("do", "check the variable NOTIFY_SOCKET"));
     else if (number_of("WATCHDOG_USEC", &us) && us > 0 &&
              (!number_of("WATCHDOG_PID", &pid) || pid == (uint64_t)getpid()))
         s->watchdog_ns = us * 1000;

@@ -170,7 +170,9 @@ static bool accept_some(struct listener *l)
 
         if (fd < 0) {
             if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
-                log_warn(h->accept_event, LOG_S("text", strerror(errno)));
+                log_warn(h->accept_event, LOG_S("text", strerror(errno)),
+                         LOG_S("do", "raise the limit of open files (LimitNOFILE= under systemd), "
+                                     "or free some memory"));
                 pause_accepting(h);
                 return false;
             }

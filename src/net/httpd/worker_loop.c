@@ -205,7 +205,10 @@ static void *worker_main(void *worker)
             break;
     }
     if (w->pub.awaited > 0) {
-        log_error(h->stuck_event, LOG_U("worker", w->pub.number), LOG_U("awaited", w->pub.awaited));
+        log_error(
+            h->stuck_event, LOG_U("worker", w->pub.number), LOG_U("awaited", w->pub.awaited),
+            LOG_S("do",
+                  "if this recurs, other than after the removal of this member, check the disk"));
         return w; /* other threads may still call back: nothing of this worker can be freed */
     }
     tls_end(w);

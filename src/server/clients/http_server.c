@@ -173,7 +173,9 @@ void http_server_drain(struct http_server *s, unsigned grace_ms)
     httpd_drain(s->httpd);
     if (wait_settled(s, SETTLED_ALL, &until))
         return;
-    log_warn("http.drain", LOG_S("text", "stopped waiting for open requests"));
+    log_warn(
+        "http.drain", LOG_S("text", "stopped waiting for open requests"),
+        LOG_S("do", "if this recurs, other than after the removal of this member, check the disk"));
     atomic_store(&s->cut, true);
     (void)wait_settled(s, SETTLED_CUT, NULL);
 }

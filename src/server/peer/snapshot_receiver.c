@@ -54,7 +54,9 @@ static void give_up(struct snapshot_receiver *a, const char *reason)
     a->ended = true;
     if (a->rc == 0)
         log_warn("snapshot.not_received", LOG_MEMBER("from", a->in.from),
-                 LOG_U("index", a->in.id.index), LOG_S("reason", reason));
+                 LOG_U("index", a->in.id.index), LOG_S("reason", reason),
+                 LOG_S("do", "copse retries; if this goes on, check the network, and the disk and "
+                             "the memory of this member"));
 }
 
 void snapshot_receiver_cut(struct snapshot_receiver *a)
@@ -210,7 +212,9 @@ void snapshot_receiver_credit(struct peer_server *g, struct piece *p)
     if (p->rc != 0 && a->rc == 0) {
         a->rc = p->rc;
         log_seldom(LOG_ERROR, "snapshot.not_received", LOG_MEMBER("from", a->in.from),
-                   LOG_U("index", a->in.id.index), LOG_S("reason", a->in.err.text));
+                   LOG_U("index", a->in.id.index), LOG_S("reason", a->in.err.text),
+                   LOG_S("do", "copse retries; if this goes on, check the network, and the disk "
+                               "and the memory of this member"));
     }
     mem_free(p);
     if (last)

@@ -128,7 +128,9 @@ static void job_free(struct job *j)
 static void fail(struct job *j, const char *reason)
 {
     log_warn("snapshot.not_sent", LOG_MEMBER("peer", j->link->id), LOG_U("index", j->id.index),
-             LOG_S("reason", reason));
+             LOG_S("reason", reason),
+             LOG_S("do", "copse retries; if this goes on, check the network, and the disk and the "
+                         "memory of that member"));
     job_free(j);
 }
 

@@ -52,7 +52,9 @@ static void on_mail(struct httpd_worker *w, struct mail *first)
     if (rc == 0)
         rc = member_list_start(p->members, w);
     if (rc != 0) {
-        log_error("proxy.start", LOG_S("error", err_text(rc)));
+        log_error("proxy.start", LOG_S("error", err_text(rc)),
+                  LOG_S("do", "raise the limits of open files and threads (LimitNOFILE= and "
+                              "TasksMax= under systemd)"));
         on_asked(p);
     }
 }

@@ -261,7 +261,8 @@ TEST(a_library_is_quoted)
     say(&loud, "the client went away\n");
     say(&mute, "no socket left\n");
     capture_end(&c, &out);
-    ck_assert_ptr_nonnull(strstr(buf_cstr(&out), "warn loud.library text=\"no socket 7 left\"\n"));
+    ck_assert_ptr_nonnull(
+        strstr(buf_cstr(&out), "warn loud.library text=\"no socket 7 left\" do="));
     ck_assert_uint_eq(count_words(&out, "library"), 1);
     buf_fini(&out);
 }

@@ -98,8 +98,8 @@ static void shed(struct peer_messages *p, struct frame *f)
 {
     struct frame *refusal = f->type == FRAME_FORWARD ? writes_refusal(f) : NULL;
     log_seldom(LOG_WARN, "peer.frame_dropped", LOG_MEMBER("from", f->from),
-               LOG_U("bytes", frame_bytes(f)),
-               LOG_S("reason", "the receive queue is full"));
+               LOG_U("bytes", frame_bytes(f)), LOG_S("reason", "the receive queue is full"),
+               LOG_S("do", "if this goes on, check the disk and the memory of this member"));
     frame_free(f);
     if (refusal == NULL)
         return;
