@@ -226,7 +226,7 @@ def test_limits():
         assert txn(server, then=[dict(action="get", key="/b")] + in_turns[:1000])[0] == 200
         server.put("/big", "x" * (9 * MIB))
         reads = [dict(action="get", key="/big")] * 8
-        expect_error(txn(server, then=reads), 413, 604, "")
+        expect_error(txn(server, then=reads), 413, 604, "the values that it reads and replaces exceed 67108864 bytes; split it")
         assert txn(server, then=reads[:1])[0] == 200
 
 

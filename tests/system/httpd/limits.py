@@ -145,7 +145,7 @@ def test_parameters():
         path = "/v2/keys/p"
         same(s.ask("PUT", path, "a=b&" * (PARAMS - 1) + "value=v")[0], 201, "form at the limit")
         status, body = s.ask("PUT", path, "a=b&" * PARAMS + "value=v")
-        same((status, error(body)), (400, (210, "too many parameters")), "form beyond")
+        same((status, error(body)), (400, (210, "more than 4096 parameters")), "form beyond")
         same(s.ask("GET", path + "?" + "a&" * PARAMS)[0], 200, "query at the limit")
         same(s.ask("GET", path + "?" + "a&" * (PARAMS + 1))[0], 400, "query beyond")
         half = "a=b&" * (PARAMS // 2)

@@ -304,7 +304,7 @@ TEST(pairs_have_an_end)
             same_text("value", k.op.value, "2");
         } else {
             ck_assert_int_eq(code, V2_INVALID_FORM);
-            same_text("cause", buf_as_span(&k.cause), "too many parameters");
+            same_text("cause", buf_as_span(&k.cause), "more than 4096 parameters");
         }
         keys_request_fini(&k);
         buf_fini(&body);
