@@ -174,7 +174,8 @@ static bool take_field(struct span line, struct framing *f, struct plain_request
     }
     if (fold_eq(name, "Content-Length")) {
         f->lengths++;
-        /* libmicrohttpd 0.9.75 refuses a blank behind the number, with two heads (doc/from-etcd.md). */
+        /* libmicrohttpd 0.9.75 refuses a blank behind the number, with two heads
+         * (src/api/DIFFERENCES.md). */
         return line.ptr[line.len - 1] != ' ' && number(value, 10, &f->length);
     }
     if (fold_eq(name, "Transfer-Encoding")) {

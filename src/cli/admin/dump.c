@@ -1,4 +1,10 @@
-/* dump: log and snapshots as JSON lines, for grep and jq. */
+/* dump: log and snapshots as JSON lines, for grep and jq.
+ *
+ * Each line has the "file" and the "offset" that it was read from. A line of a snapshot is in
+ * "snapshot", beside "unverified" if the file's checksum is wrong. A record of the WAL has
+ * "record": identity, state, entry or mark. An entry has "index", "term" and "type", and for a
+ * client's command also its verb, key, value and conditions. Bytes that are not UTF-8 are printed
+ * as base64, in a field whose name ends in 64. */
 #include "base/mem.h"
 #include "base/num.h"
 #include "cli/admin/commands.h"

@@ -5,7 +5,7 @@
   differential.py --copse 'src/copse' [--etcd 'etcd --enable-v2'] [--seeds 1-10] [--requests 5000]
 
 Both servers are started on free loopback ports with temporary data directories. Watches run beside the requests; what
-each has delivered is compared whenever the generator says "collect". Differences on purpose (doc/from-etcd.md) are not
+each has delivered is compared whenever the generator says "collect". Differences on purpose (src/api/DIFFERENCES.md) are not
 generated: streams from a past index, and past events whose match etcd decides by string prefix or in spite of a hidden
 name. copse runs under the name etcd, where it refuses no slip. Standard library only. Ends with "N passed, N failed", one a seed.
 """
@@ -275,7 +275,7 @@ class Pair:
             data, done = w.body()
             docs = body_shape(data, self.base[i], False) if data else ([], True)
             docs = docs[0] if isinstance(docs, tuple) else [docs]
-            if rq["stream"]:   # etcd tells a stream on the deleted key itself twice (doc/from-etcd.md)
+            if rq["stream"]:   # etcd tells a stream on the deleted key itself twice (src/api/DIFFERENCES.md)
                 docs = [d for n, d in enumerate(docs) if n == 0 or d != docs[n - 1]]
             out.append((docs, done))
         return out

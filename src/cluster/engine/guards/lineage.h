@@ -2,7 +2,14 @@
  *
  * In Raft, index and term identify an entry. That fails once a member has lost its data, because a
  * term can then be led twice. So each leadership also has a random id: the payload of its barrier.
- * lineage_guard.h has the rules that use this. Pure. */
+ * lineage_guard.h has the rules that use this. Pure.
+ *
+ * Lost writes go unnoticed if:
+ * - all members that had them were wiped or rolled back together, or removed by
+ *   --force-new-cluster;
+ * - the last member that has them crashed within a second of the writes, or lost its power within
+ *   about half a minute;
+ * - the leader changed LINEAGE_TERMS times while that member was away. */
 #pragma once
 
 #include "cluster/consensus/log_entry.h"

@@ -13,4 +13,4 @@ def library():
     return tuple(int(n) for n in re.search(r"^libmicrohttpd ([0-9.]+)", version(), re.M)[1].split("."))
 
 
-NEWER = library() >= (1,)  # judges more by itself, in its own words (doc/from-etcd.md)
+NEWER = library() >= (1,)  # judges more by itself, in its own words (src/api/DIFFERENCES.md)
