@@ -116,6 +116,7 @@ def type_one_file(reader):
     reader.type_console(steps_of("one-file.md"))
     machines, loads = reader.lan.machines, "workers = 4\nworkers = 8\nworkers = 4\n"
     assert all(machines[host].log("app").startswith(loads) for host in MACHINES)
+    reader.must("web3", "echo oops >/etc/app.conf && systemctl reload copse-pull@app")
     wait_for(lambda: machines["web3"].log("app") == loads + "workers = 4\n", "the restored file is not loaded")
     for host in MACHINES:
         machines[host].power_off()
