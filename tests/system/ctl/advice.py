@@ -72,11 +72,24 @@ def test_open_guests(shell):
     with Member() as m:
         m.put("/k")
         m.ctl("user", "add", "root:rootpw")
+        m.ctl("role", "add", "guest")
+        m.ctl("role", "grant", "--path", "/*", "--readwrite", "guest")
         for said in m.ctl("auth", "enable").stderr, m.ctl("status", status=None).stderr:
             assert m.get("/k") == "x"
             shell.pastes(said[said.index("Warning: whoever"):], typed="rootpw")
             assert m.ask("GET", "/v2/keys/k").status == 401
             m.ctl("-u", "root:rootpw", "role", "grant", "--path", "/*", "--readwrite", "guest")
+
+
+def test_guests_that_were_meant_to_read(shell):
+    with Member() as m:
+        m.put("/k")
+        m.ctl("user", "add", "root:rootpw")
+        m.ctl("auth", "enable")
+        revoke = "-u", "root:rootpw", "role", "revoke", "--path", "/*", "--write", "guest"
+        shell.pastes(m.ctl(*revoke, status=1).stderr, typed="rootpw")
+        m.ctl(*revoke)
+        assert (m.get("/k"), m.ask("DELETE", "/v2/keys/k").status) == ("x", 401)
 
 
 def test_each_way_to_name_the_cluster(shell):

@@ -63,7 +63,7 @@ def test_restored_data_is_closed():
     with Prod() as p, Member() as old:
         old.put("/a", "1")
         old.ctl("user", "add", "root:theirs")
-        old.ctl("auth", "enable")
+        assert old.ask("PUT", "/v2/auth/enable").status == 200
         old.ctl("-u", "root:theirs", "auth", "disable")
         assert copse("backup", "--data-dir", old.data, "--backup-dir", os.path.join(p.top, "old"))[0] == 0
         members = p.init("m1", "m2", "m3")
