@@ -11,7 +11,7 @@ from lib.routes import routes
 
 TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 # Their handlers treat these paths differently from the rest of their route, which the tables do not show.
-WITHIN_A_ROUTE = {("GET", "/v2/members/leader"), ("GET", "/v2/auth/users"), ("GET", "/v2/auth/roles")}
+WITHIN_A_ROUTE = {("GET", "/v2/members/leader"), ("GET", "/v2/auth/users"), ("GET", "/v2/auth/roles"), ("POST", "/v2/auth/users/NAME")}
 
 
 def named():

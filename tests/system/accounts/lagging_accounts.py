@@ -40,6 +40,11 @@ def test_a_revoked_path_is_not_left_out_of_a_grant(near, far):
     assert "/a\n" in far.ctl("role", "get", "shop").stdout
 
 
+def test_a_chosen_password_is_not_replaced(near, far):
+    status, text = after_a_missed_change(near, far, "user add app:one", "user add app:two")
+    assert status == 1 and "with another password" in text
+
+
 def test_a_new_user_keeps_its_password(near, far):
     status, text = after_a_missed_change(near, far, "user add ci --generate", "user add ci --generate")
     assert status == 1 and "already exists" in text

@@ -14,7 +14,7 @@ UNCERTAIN = "the change may have been made: look before you repeat it"
 CHANGES = [
     "set /k v", "mk /k v", "mk --in-order /k v", "update /k v", "mkdir /k", "setdir /k", "updatedir /new", "rm /k", "rmdir /k",
     "member add m http://127.0.0.1:1", "member update %s http://127.0.0.1:1" % ID, "member remove %s" % ID,
-    "user add u:p", "user passwd u", "user remove u", "user grant u --roles r", "user revoke u --roles r",
+    "user add new:p", "user passwd u", "user remove u", "user grant u --roles r", "user revoke u --roles r",
     "role add new", "role remove r", "role grant r --path /k --read", "role revoke r --path /k --read",
     "auth enable", "auth disable",
 ]
