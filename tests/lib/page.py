@@ -12,7 +12,8 @@ In the page:
 
     <!-- file PATH -->        the block that follows is written to this file
 
-    <!-- needs PROGRAM -->    what follows, up to the next heading, is left out where there is no such program
+    <!-- needs PROGRAM -->    what follows, up to the next heading, is left out where there is no such program. For jinja2,
+                              that is a Python with this library
 
     <!-- run by TEST -->      the block that follows is left to this test, which gets it from marked_block()
 
@@ -31,6 +32,7 @@ import time
 
 from lib.member import PATIENT
 from lib.ports import free_port
+from lib.probes import has_jinja
 
 FORMS = [
     (r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)", "TIME"),
@@ -56,13 +58,17 @@ class Step:
         return self.output is not None
 
 
+def is_installed(name):
+    return has_jinja() if name == "jinja2" else shutil.which(name) is not None
+
+
 def steps_of(text):
     """All commands of a page, in order."""
     steps, inside, going_on, left_out = [], False, False, False
     for number, line in enumerate(text.splitlines(), 1):
         if not inside:
             needed = re.fullmatch(r"<!-- needs (\S+) -->", line)
-            left_out = shutil.which(needed.group(1)) is None if needed else left_out and not line.startswith("#")
+            left_out = not is_installed(needed.group(1)) if needed else left_out and not line.startswith("#")
         if left_out:
             continue
         named = re.fullmatch(r"<!-- file (\S+) -->", line)

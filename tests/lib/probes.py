@@ -14,6 +14,7 @@ from lib.harness import Skipped, needs
 
 # Root needs no user namespace, and keeps its power over other users' files without one.
 OWN_MOUNTS = "unshare", "-m" if os.geteuid() == 0 else "-rm"
+SYSTEM_PYTHON = "/usr/bin/python3"  # Debian's has python3-jinja2
 
 
 @functools.cache
@@ -27,6 +28,10 @@ def probe(what, *command):
     needs(command[0])
     if refusal(*command) is not None:
         raise Skipped("this system allows no %s: %s" % (what, refusal(*command)))
+
+
+def has_jinja():
+    return os.path.exists(SYSTEM_PYTHON) and refusal(SYSTEM_PYTHON, "-Ic", "import jinja2") is None
 
 
 def needs_mounts(unshare=("unshare", "-rm")):

@@ -5,7 +5,6 @@ import json
 import os
 import pathlib
 import pty
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -14,15 +13,12 @@ from lib.background import Background
 from lib.harness import PATIENCE_S, Skipped, run
 from lib.member import Member, environment
 from lib.plain_program import plain_program
+from lib.probes import has_jinja
 from system.pull.helpers.machine import content
-
-PYTHON = "/usr/bin/python3"  # Debian's has python3-jinja2
 
 
 def needs_jinja():
-    found = shutil.which(PYTHON) and subprocess.run([PYTHON, "-Ic", "import importlib.util as u; exit(not u.find_spec('jinja2'))"],
-                                                    check=False).returncode == 0
-    if not found:
+    if not has_jinja():
         raise Skipped("python3-jinja2 is not installed")
 
 
