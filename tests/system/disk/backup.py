@@ -49,7 +49,7 @@ def test_gives_the_same_server_again():
         a.ask("PUT", "/v2/keys/brief/t", "value=v&ttl=4000")
         a.ask("DELETE", "/v2/keys/app/7")
         since = a.index()
-        response = a.ask("GET", "/v2/backup")
+        response = a.ask("GET", "/v2/backup?events=true")
         assert (response.status, response.headers["Content-Type"]) == (200, "application/x-ndjson"), (response.status, response.headers.items())
         assert int(response.headers["X-Etcd-Index"]) == since, response.headers.items()
         with again(response.body, folder) as b:
