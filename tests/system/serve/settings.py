@@ -163,6 +163,18 @@ def test_a_start_beside_data_of_etcd_says_so():
                 assert s.log().count("datadir.etcd_beside etcd=%s/default.etcd" % top) == told, s.log()
 
 
+def test_only_a_misspelt_variable_that_would_leave_the_server_open_stops_it():
+    for name, meant in (("COPSE_AUTH_ROOTHASH", "COPSE_AUTH_ROOT_HASH"), ("COPSE_auth_root_hash", "COPSE_AUTH_ROOT_HASH"),
+                        ("COPSE_CLIENT_CERTS_AUTH", "COPSE_CLIENT_CERT_AUTH"), ("COPSE_PEER_TRUSTED_CA", "COPSE_PEER_TRUSTED_CA_FILE"),
+                        ("COPSE_DEFAULT_TRUSTED_CAFILE", "COPSE_DEFAULT_TRUSTED_CA_FILE")):
+        done = serve("--print-config", env={name: "x"})
+        assert done.returncode == 2 and "unknown variable %s; did you mean %s?" % (name, meant) in done.stderr, done
+        assert serve("--help", env={name: "x"}).returncode == 0
+    harmless = "COPSE_DATADIR", "COPSE_SERVICE_HOST", "COPSE_AUTH_USER", "COPSE_CLIENT_CRT_FILE", "COPSE_CLIENT_CA_FILE", "ETCD_AUTH_ROOTHASH"
+    done = serve("--print-config", env={**dict.fromkeys(harmless, "x"), "COPSE_AUTH_ROOTHASH": ""})
+    assert done.returncode == 0, done
+
+
 def test_print_config_refuses_what_a_start_refuses():
     with tempfile.TemporaryDirectory() as top:
         data = ["--data-dir", top + "/d"]
