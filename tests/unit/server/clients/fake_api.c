@@ -79,6 +79,13 @@ bool api_accounts_changed(struct api *a, unsigned slot, const struct accounts **
     return false;
 }
 
+enum api_protection api_protection(struct api *a, unsigned slot)
+{
+    (void)a;
+    (void)slot;
+    return API_UNPROTECTED;
+}
+
 void api_accounts_forget(const struct accounts **seen)
 {
     (void)seen;
