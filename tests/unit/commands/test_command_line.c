@@ -32,6 +32,6 @@ TEST(a_special_option_can_be_anywhere_in_its_table)
         const struct ctl_command yields = {DEFS(defs), .takes = 2, .yielding_option = defs[i].name};
 
         check_becomes_value("etcdctl", &hides, i);
-        check_becomes_value("copse", &yields, i);
+        check_becomes_value("etcdctl", &yields, i);
     }
 }
