@@ -42,6 +42,7 @@ def check_everywhere(name, before, after, rows):
             check("conflict", ".effect")
         with Tab(server, "#/app") as page:
             page.click("button.undo")
+            page.activate("dialog .values-switch")
             check("undo", "dialog")
             assert page.run("document.activeElement.ariaLabel") == "Message"
 
@@ -121,6 +122,7 @@ def test_an_undo_in_many_places_drops_its_context():
             with Tab(server, "#/app") as page:
                 page.click("button.undo")
                 page.wait_text("1 to write")
+                page.click("dialog .values-switch")
                 assert page.run("(box => box.scrollHeight - box.clientHeight)(document.querySelector('.plan'))") == 0
                 shown = page.run("[...document.querySelectorAll('.plan div.hint')].filter(e => e.checkVisibility()).map(e => e.textContent.trim())")
                 assert shown == ["line %d" % n for n in context]

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""editor.py [TEST...] - the editor of the web page, and what the page shows and offers before a click."""
+"""editor.py [TEST...] - the editor of the web page, and what the page offers before a click."""
 import sys
 
 from lib.harness import wait_for
@@ -117,49 +117,6 @@ def test_the_line_end_of_a_single_line_is_marked():
             shows(".sides pre", "theirs↵")
 
 
-def test_the_front_page_shows_no_values():
-    with Member() as server:
-        assert server.ask("PUT", "/v2/history/").status == 201
-        put(server, "/password", "hunter2")
-        for click in "#show-values", ".row":
-            with Tab(server) as page:
-                page.wait_text("created /password")
-                assert "hunter2" not in page.text()
-                look_at(page, "front")
-                page.click(click)
-                page.wait("document.body.innerText.includes('hunter2')")
-
-
-def test_a_search_shows_no_values():
-    """Otherwise, a search for postgres would uncover the password."""
-    with Member() as server:
-        put(server, "/db", "postgres://app:hunter2@db")
-        with Tab(server) as page:
-            page.click("#filter")
-            page.type("postgres")
-            page.wait("document.querySelector('#rows').textContent.includes('hunter2')")
-            assert "hunter2" not in page.text()
-            look_at(page, "search")
-            page.click("#show-values")
-            page.wait("document.body.innerText.includes('hunter2')")
-
-
-def test_a_phone_offers_the_value_of_the_only_readable_key():
-    """The user lands on that key, where a phone would hide the list and its button."""
-    with Member() as server:
-        put(server, "/password", "hunter2")
-        server.enable_accounts(ann=(["/password"], []))
-        with Tab(server, width=375) as page:
-            page.wait_text("Log in to this server.")
-            sign_in(page, "ann", "annpw")
-            page.wait("document.querySelector('pre.value') !== null")
-            assert "Show values" in page.run(OFFERS) and "hunter2" not in page.text()
-            look_at(page, "only-key")
-            page.look(375)
-            page.click("#show-values")
-            page.wait("document.body.innerText.includes('hunter2')")
-
-
 def test_only_what_is_permitted_is_offered():
     with Member() as server:
         assert server.ask("PUT", "/v2/history/app").status == 201
@@ -176,7 +133,7 @@ def test_only_what_is_permitted_is_offered():
                 assert page.run(OFFERS) == "Show values," + new + ("Download," + at_home).rstrip(",") and "hunter2" not in page.text()
                 go(page, "/other/k")
                 page.wait_text("No history is kept here")
-                assert page.run(OFFERS) == new + "Copy,Download" + (",Duplicate" if new else "")
+                assert page.run(OFFERS) == "Show values," + new + "Copy,Download" + (",Duplicate" if new else "")
                 if user == "bob":
                     go(page, "/app")
                     page.click("button.danger")

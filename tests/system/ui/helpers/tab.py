@@ -28,7 +28,7 @@ def show_short_lived(server, page, key, value, text):
 
     def is_shown():
         nonlocal ttl
-        if text in page.text():
+        if text in page.run("document.body.textContent"):
             return True
         if server.ask("GET", "/v2/keys" + key).status == 404:
             ttl *= 2
@@ -66,6 +66,11 @@ class Tab:
 
 def go(page, at):
     page.run("location.hash = " + json.dumps(at))
+
+
+def show_values(page):
+    page.wait("!!document.querySelector('nav [aria-current]')")
+    page.activate("#show-values")
 
 
 def retype(page, selector, text):

@@ -1,0 +1,23 @@
+/* The page may be on a shared screen, so it shows only the value of the key that the user has opened. A switch shows the others.
+ * The style sheet puts dots in place of a masked value, so the switch needs nothing to be drawn again. */
+import {el} from './base.js';
+
+const {classList} = document.body;
+const areHidden = () => classList.contains('no-values');
+const switchText = () => (areHidden() ? 'Show values' : 'Hide values');
+
+/* Wraps the CONTENT that shows a value. IS_OWN says that it belongs to the opened key. */
+export const masked = (content, isOwn) => el(isOwn ? 'span.own' : 'span.masked', el('span', ...content));
+
+export function hideValues(hides) {
+	classList.toggle('no-values', hides);
+	for (const button of document.querySelectorAll('.values-switch')) button.textContent = switchText();
+}
+
+/* A user who may read only one key lands on it. That does not count as opening it. */
+export const markLanding = hasLanded => classList.toggle('landed', hasLanded);
+
+export const toggleValues = () => hideValues(!areHidden());
+
+/* For a place from which the switch above the tree cannot be reached. */
+export const valuesSwitch = () => el('button.values-switch', {type: 'button', onclick: toggleValues}, switchText());

@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+# suites: slow
+"""masks.py [TEST...] - the web page shows the value of the opened key, and the others only while its switch is on."""
+import re
+import sys
+
+from lib.member import Member
+from system.ui.browser import CTRL
+from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, settle, sign_in
+
+DOTS = "[...document.querySelectorAll(%r)].map(e => getComputedStyle(e, '::after').content.includes('•'))"
+SWITCHES = "[...document.querySelectorAll('.values-switch')].filter(e => e.checkVisibility()).map(e => e.textContent)"
+
+
+def secrets(page):
+    """The names of the secrets that can be seen."""
+    return "".join(sorted(set(re.findall(r"secret-(\w)", page.text()))))
+
+
+def wait_for_table(page, text):
+    """The tree has the same text, and gets it before the panel does."""
+    page.wait("document.querySelector('.values')?.textContent.includes(%r)" % text)
+
+
+def plant(server):
+    assert server.ask("PUT", "/v2/history/").status == 201
+    for name in "abc":
+        put(server, "/app/%s/password" % name, "secret-" + name)
+
+
+def test_opening_a_key_shows_only_its_value():
+    with Member() as server:
+        plant(server)
+        with Tab(server) as page:
+            page.wait_text("created /app/c/password")
+            assert secrets(page) == ""
+            page.click("#filter")
+            page.type("password")
+            page.click("[id='row/app/b/password']")
+            page.wait_text("created /app/b/password")
+            page.wait("document.querySelector('pre.value')?.innerText === 'secret-b'")
+            assert secrets(page) == "b"
+            look_at(page, "one-value")
+            page.press("ArrowDown")
+            page.wait("!!document.querySelector('.values')")
+            assert secrets(page) == ""
+            page.press("ArrowDown")
+            page.click("button.edit")
+            retype(page, "textarea", "secret-d")
+            page.press("Enter", CTRL)
+            assert settle(page) is None
+            page.wait_text("changed /app/c/password")
+            assert secrets(page) == "cd"
+            page.click("[id='row/app']")
+            wait_for_table(page, "a/passwordsecret-a")
+            assert secrets(page) == ""
+            look_at(page, "masked-table")
+
+
+def test_the_switch_works_both_ways():
+    with Member() as server:
+        plant(server)
+        put(server, "/app/empty", "")
+        with Tab(server, "#/app") as page:
+            wait_for_table(page, "a/passwordsecret-a")
+            page.wait_text("created /app/empty")
+            page.click("[id='row/app/a']")
+            page.wait("document.querySelector('#panel h1')?.textContent === '/app/a/'")
+            go(page, "/app")
+            wait_for_table(page, "c/passwordsecret-c")
+            for seen, label in ("", "Show values"), ("abc", "Hide values"), ("", "Show values"):
+                assert (secrets(page), page.run(SWITCHES)) == (seen, [label])
+                assert page.run(DOTS % "[id='row/app/a/password'] .preview, [id='row/app/empty'] .preview") == [not seen, False]
+                assert page.run(DOTS % ".values td + td > *") == [not seen] * 3 + [False]
+                page.activate("#show-values")
+
+
+def test_the_dialog_of_undo_has_a_switch():
+    with Member() as server:
+        plant(server)
+        server.ctl("rm", "-r", "/app")
+        with Tab(server, "#/app") as page:
+            page.click("button.undo")
+            page.wait_text("3 to write")
+            look_at(page, "masked-undo")
+            for seen in "", "abc", "":
+                assert secrets(page) == seen
+                assert page.run(DOTS % ".plan .masked") == [not seen] * 3
+                page.activate("dialog .values-switch")
+            assert server.node("/app") is None
+
+
+def test_a_search_shows_no_values():
+    """Otherwise, a search for postgres would uncover the password."""
+    with Member() as server:
+        put(server, "/db", "postgres://app:hunter2@db")
+        with Tab(server) as page:
+            page.click("#filter")
+            page.type("postgres")
+            page.wait("document.querySelector('#rows').textContent.includes('hunter2')")
+            assert "hunter2" not in page.text()
+            look_at(page, "search")
+            page.click("#show-values")
+            page.wait("document.body.innerText.includes('hunter2')")
+
+
+def test_a_phone_offers_the_value_of_the_only_readable_key():
+    """The user lands on that key, where a phone hides the list and its switch."""
+    with Member() as server:
+        put(server, "/password", "secret-a")
+        server.enable_accounts(ann=(["/password"], []))
+        with Tab(server, width=375) as page:
+            page.wait_text("Log in to this server.")
+            sign_in(page, "ann", "annpw")
+            page.wait("document.querySelector('pre.value') !== null")
+            assert (secrets(page), page.run(SWITCHES)) == ("", ["Show values"])
+            look_at(page, "only-key")
+            page.look(375)
+            page.click("#panel .values-switch")
+            assert (secrets(page), page.run(SWITCHES)) == ("a", ["Hide values"])
+
+
+if __name__ == "__main__":
+    sys.exit(main())
