@@ -364,6 +364,25 @@ def test_filter_finds_values():
             look_at(page, "filter-part")
 
 
+def test_filter_finds_paths_and_pasted_words():
+    with Member() as server:
+        for key, value in ("/app/log", "/var/log/app"), ("/app/motd", "good morning"), ("/db/host", "db1"):
+            put(server, key, value)
+        with Tab(server) as page:
+            page.wait_text("db/")
+            page.click("#filter")
+            for text, rows in (("/", "app/,db/"), (" morning\u00a0", "app/,motdgood morning"), ("/db/ho", "db/,hostdb1"),
+                               ("good m", "app/,motdgood morning"), (" /var/log/app ", "app/,log/var/log/app")):
+                find(page, text, rows)
+            page.press("Enter")
+            page.wait_text("There is no such key.")
+            assert page.run("document.getElementById('rows').textContent") == "app/log/var/log/app"
+            page.click("#filter")
+            find(page, " /db/host", "db/,hostdb1")
+            page.press("Enter")
+            page.wait("location.hash === '#/db/host' && !document.getElementById('filter').value")
+
+
 def test_filter_finds_only_what_may_be_read():
     with Member() as server:
         for key in "/app/k", "/one/k", "/one/secret", "/secret/k":
