@@ -2,6 +2,7 @@
 # suites: slow
 """freshness.py [TEST...] - the web page shows what the server has now, or says that it cannot."""
 import json
+import shutil
 import sys
 
 from lib.cluster import Cluster
@@ -42,6 +43,86 @@ def test_a_key_returns_while_the_leader_is_lost():
             others[0].insist("/app/db/host", "db2")
             shows(page, "db2")
             is_live(page)
+
+
+def fill_anew(server, name):
+    """Writes more changes than a page has seen of the data before, so that the page's index exists here too."""
+    for key, value in ("/app/same", name), ("/app/" + name, "1"), ("/%s/k" % name, "1"):
+        server.insist(key, value)
+    assert server.ask("POST", "/v2/txn", MANY).status == 200
+    server.insist("/many/" + name, "1")
+    for n in range(10 if name == "new" else 0):
+        server.insist("/count", str(n))
+
+
+def check_other_data(server, replace_data):
+    """The page gets no response until the new data is complete."""
+    fill_anew(server, "old")
+    with Tab(server, "#/many/old", expected=OUTAGE) as page:
+        for key, value in ("/many/old", "1"), ("/app/same", "old"):
+            go(page, key)
+            shows(page, value)
+        is_live(page)
+        page.run("window.realFetch = fetch; window.fetch = () => Promise.reject(new TypeError('Failed to fetch'))")
+        replace_data()
+        fill_anew(server, "new")
+        page.wait_text("No response from this server.")
+        page.run("window.fetch = realFetch")
+        shows(page, "new")
+        is_live(page)
+        assert page.run("import('./tree.js').then(({find}) => ['/old', '/app/old', '/many/old', '/new', '/app/new'].filter(find))") == [
+            "/new", "/app/new"]
+
+
+def test_no_old_key_stays_when_a_cluster_returns_with_other_data():
+    def replace_data():
+        for m in group.all:
+            m.kill()
+            shutil.rmtree(m.data)
+        group.start()
+
+    with Cluster(3) as group:
+        group.start()
+        check_other_data(follower_of(group), replace_data)
+
+
+def test_no_old_key_stays_when_a_server_returns_with_other_data():
+    def replace_data():
+        server.stop()
+        shutil.rmtree(server.data)
+        server.start()
+
+    with Member() as server:
+        check_other_data(server, replace_data)
+
+
+def test_a_key_after_the_first_page_outlasts_a_restart():
+    with Member() as server:
+        assert server.ask("POST", "/v2/txn", MANY).status == 200
+        put(server, "/many/beyond", "needle")
+        with Tab(server, expected=OUTAGE) as page:
+            page.click("#filter")
+            page.type("needle")
+            page.wait_text("beyondneedle")
+            server.stop()
+            page.wait_text("No response from this server.")
+            server.start()
+            is_live(page)
+            assert page.run("document.getElementById('rows').textContent") == "many/beyondneedle"
+
+
+def test_a_stream_that_cannot_be_opened_shows_the_bar():
+    with Member() as server, Tab(server, expected=OUTAGE) as page:
+        is_live(page)
+        page.run("""{
+            const real = window.realFetch = fetch;
+            window.fetch = (path, options) => (path.includes('/watch') ? Promise.resolve(new Response('', {status: 502})) : real(path, options));
+        }""")
+        server.stop()
+        server.start()
+        page.wait_text("Values may be old. The request failed with HTTP 502.")
+        page.run("window.fetch = realFetch")
+        is_live(page)
 
 
 def test_the_panel_finds_a_key_in_a_new_directory():
