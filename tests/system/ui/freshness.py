@@ -7,9 +7,10 @@ import sys
 
 from lib.cluster import Cluster
 from lib.member import Member
-from system.ui.helpers.tab import Tab, go, main, put
+from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, settle, show_values, sign_in
 
 OUTAGE = ("Failed to load", "Failed to fetch", "network error")
+ENDED = "The login of ann has ended. Log in again."
 MANY = {"then": [{"action": "set", "key": "/many/%03d" % n, "value": "1"} for n in range(501)]}  # more than one page
 
 
@@ -123,6 +124,100 @@ def test_a_stream_that_cannot_be_opened_shows_the_bar():
         page.wait_text("Values may be old. The request failed with HTTP 502.")
         page.run("window.fetch = realFetch")
         is_live(page)
+
+
+def log_in(page, password, text="Log in to this server."):
+    page.wait("document.querySelector('dialog[open] p')?.textContent === %s" % json.dumps(text))
+    sign_in(page, "ann", password)
+
+
+def change_password(server):
+    server.change_accounts("users/ann", {"user": "ann", "password": "newpw"}, "root:rootpw")
+
+
+def cancel_ended_login(page):
+    page.wait("document.querySelector('dialog[open] p')?.textContent === %s" % json.dumps(ENDED))
+    page.wait_text("Guests may not read /app/k.")
+    page.click("dialog .cancel")
+    page.wait("!document.querySelector('dialog') && document.getElementById('bar').textContent.startsWith(%s)" % json.dumps(ENDED))
+    assert "hunter2" not in page.run("document.body.textContent")
+
+
+def test_a_login_ends_while_the_leader_is_lost():
+    with Cluster(3) as group:
+        group.start()
+        m = follower_of(group)
+        m.insist("/app/k", "hunter2")
+        m.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(m, "#/app/k", expected=OUTAGE) as page:
+            log_in(page, "annpw")
+            shows(page, "hunter2")
+            group.leader().kill()
+            change_password(m)
+            cancel_ended_login(page)
+            for other in group.running():
+                if other is not m:
+                    other.kill()
+            page.wait_text(ENDED + " The cluster has no leader.")
+            page.click("#who")
+            log_in(page, "newpw", ENDED)
+            shows(page, "hunter2")
+            page.wait("document.getElementById('bar').textContent.startsWith('The cluster has no leader.')")
+
+
+def test_an_ended_login_shows_the_bar_and_no_values():
+    with Member() as server:
+        put(server, "/app/k", "hunter2")
+        server.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(server, "#/app/k") as page:
+            log_in(page, "annpw")
+            shows(page, "hunter2")
+            change_password(server)
+            cancel_ended_login(page)
+            look_at(page, "ended-login")
+            page.click("#who")
+            log_in(page, "newpw", ENDED)
+            shows(page, "hunter2")
+            is_live(page)
+
+
+def test_typed_text_outlasts_an_ended_login():
+    with Member() as server:
+        put(server, "/app/k", "1")
+        server.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(server, "#/app/k") as page:
+            log_in(page, "annpw")
+            page.click("button.edit")
+            retype(page, "textarea", "mine")
+            change_password(server)
+            log_in(page, "newpw", ENDED)
+            is_live(page)
+            page.click(".editor button.main")
+            assert settle(page) is None and server.get("/app/k") == "mine"
+
+
+def test_log_out_leaves_nothing():
+    with Member() as server:
+        put(server, "/app/k", "hunter2")
+        server.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(server, "#/app/k") as page:
+            log_in(page, "annpw")
+            page.click("button.edit")
+            show_values(page)
+            retype(page, "textarea", "hunter3")
+            look_at(page, "logged-in")
+            page.click("#log-out")
+            page.click("dialog .cancel")
+            assert settle(page) == "" and page.run("document.querySelector('textarea').value") == "hunter3"
+            page.activate("#log-out")
+            page.click("dialog .danger")
+            page.wait_text("Guests may not read /.")
+            assert "hunter" not in page.run("document.body.textContent") and "Log out" not in page.text()
+            log_in(page, "annpw")
+            page.wait_text("Values")
+            go(page, "/app/k")
+            shows(page, "hunter2")
+            assert "Show values" in page.text() and "Unsaved" not in page.text()
 
 
 def test_the_panel_finds_a_key_in_a_new_directory():
