@@ -21,6 +21,7 @@
     X(ui_json_text_js, "json_text.js", API_TYPE_PAGE_SCRIPT)                                       \
     X(ui_line_diff_js, "line_diff.js", API_TYPE_PAGE_SCRIPT)                                       \
     X(ui_masks_js, "masks.js", API_TYPE_PAGE_SCRIPT)                                               \
+    X(ui_leases_js, "leases.js", API_TYPE_PAGE_SCRIPT)                                             \
     X(ui_machines_js, "machines.js", API_TYPE_PAGE_SCRIPT)                                         \
     X(ui_members_js, "members.js", API_TYPE_PAGE_SCRIPT)                                           \
     X(ui_panel_js, "panel.js", API_TYPE_PAGE_SCRIPT)                                               \

@@ -1,0 +1,111 @@
+#!/usr/bin/env python3
+# suites: slow
+"""leases.py [TEST...] - the web page marks the keys that a program holds, and ends no lease without a warning."""
+import json
+import pathlib
+import sys
+
+from lib.harness import wait_for
+from lib.member import Member
+from system.ui.helpers.tab import Tab, go, look_at, main, nodes_of, put, settle
+
+HOLDER = "pid 4711 on web1"
+MARKED = "[...document.querySelectorAll('.row')].filter(e => e.lastChild.textContent === 'held').map(e => e.node.key).join()"
+
+
+def hold(server, key, value=HOLDER):
+    assert server.ask("POST", "/v2/leases" + key, "ttl=3600&value=" + value).status == 201
+
+
+def bind(server, key, lease):
+    assert server.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": key, "value": "hunter2", "lease": lease}]}).status == 200
+
+
+def says(page, selector, text):
+    page.wait("document.querySelector(%r)?.innerText.includes(%s)" % (selector, json.dumps(text)))
+
+
+def test_held_keys_are_marked_and_name_their_holder():
+    with Member() as server:
+        hold(server, "/jobs/lock")
+        hold(server, "/jobs/token", "hunter2")
+        put(server, "/jobs/plain", "")
+        with Tab(server, "#/jobs") as page:
+            page.wait(MARKED + " === '/jobs/lock,/jobs/token'")
+            bind(server, "/jobs/bound", "/jobs/lock")
+            page.wait(MARKED + " === '/jobs/bound,/jobs/lock,/jobs/token'")
+            says(page, "#rows", HOLDER)
+            says(page, ".values", HOLDER + " (held)")
+            assert "hunter2" not in page.text()
+            look_at(page, "leases")
+            go(page, "/jobs/bound")
+            says(page, "#panel", "A program holds this key through the lease /jobs/lock: %s." % HOLDER)
+            go(page, "/jobs/lock")
+            says(page, "#panel", "A program holds this key: %s. Changing or deleting it ends the lease" % HOLDER)
+            look_at(page, "lock")
+            page.click("button.edit")
+            says(page, ".editor", "A program holds this key")
+            put(server, "/jobs/lock", HOLDER)
+            page.wait(MARKED + " === '/jobs/token' && !document.querySelector('.editor').innerText.includes('A program holds')")
+
+
+def test_delete_and_upload_name_the_holder():
+    with Member() as server:
+        hold(server, "/jobs/lock")
+        hold(server, "/jobs/token", "hunter2")
+        put(server, "/jobs/plain", "")
+        with Tab(server, "#/jobs") as page:
+            page.click("button.danger")
+            says(page, "dialog", "A program holds /jobs/lock: %s." % HOLDER)
+            page.wait("document.querySelector('dialog').textContent.includes('/jobs/token: hunter2')")
+            assert "hunter2" not in page.text()
+            look_at(page, "delete-leases")
+            page.press("Escape")
+            go(page, "/jobs/token")
+            says(page, "#panel", "A program holds this key")
+            path = pathlib.Path(server.dir, "file")
+            path.write_text("content", "ascii")
+            page.choose_file(path)
+            says(page, "dialog", "A program holds this key: hunter2.")
+            page.press("Escape")
+            for key, warns in ("/jobs/plain", False), ("/jobs/lock", True):
+                go(page, key)
+                says(page, "#panel h1", key)
+                page.click("button.danger")
+                says(page, "dialog", HOLDER if warns else key)
+                assert ("a running job or service may stop" in page.text()) == warns
+                page.activate("dialog button.danger")
+                assert settle(page) is None and server.node(key) is None
+
+
+def test_a_lock_that_is_taken_during_the_question_stays():
+    for top, typed in ("/jobs/lock", ""), ("/jobs", "jobs"):
+        with Member() as server:
+            put(server, "/jobs/lock", HOLDER)
+            with Tab(server, "#" + top) as page:
+                page.click("button.danger")
+                says(page, "dialog", "Delete " + top)
+                page.type(typed)
+                server.ctl("rm", "/jobs/lock")
+                hold(server, "/jobs/lock")
+                page.activate("dialog button.danger")
+                assert settle(page).startswith("A program holds /jobs/lock by now.") and server.node("/jobs/lock")
+
+
+def test_a_download_leaves_held_keys_out():
+    with Member() as server, Member() as other:
+        put(server, "/app/port", "80")
+        hold(server, "/app/locks/deploy", "%FF")
+        bind(server, "/app/bound", "/app/locks/deploy")
+        with Tab(server, "#/app") as page:
+            path = pathlib.Path(server.dir, "downloads", "app.json")
+            page.browser.command("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(path.parent))
+            page.click("button.download")
+            says(page, "dialog", "Downloaded app.json, without 2 keys with a lease: /app/bound, /app/locks/deploy")
+            wait_for(lambda: path.exists() and path.stat().st_size, "the download")
+        other.ctl("import", str(path))
+        assert {key: node.get("value") for key, node in nodes_of(other, "/app").items()} == {"": None, "/locks": None, "/port": "80"}
+
+
+if __name__ == "__main__":
+    sys.exit(main())
