@@ -134,8 +134,8 @@ def test_the_page_invents_no_past():
         assert server.ask("PUT", "/v2/history/app").status == 201
         put(server, "/app/session", "1", ttl=900)
         with Tab(server, "#/app") as page:
-            page.click("button.undo")
-            assert page.wait("document.querySelector('.transaction .error').textContent").startswith("nothing to undo: ")
+            assert page.wait("document.querySelector('.no-undo')?.title").startswith("nothing to undo: ")
+            assert not page.run("!!document.querySelector('button.undo')")
             go(page, "/never")
             page.wait_text("There is no such key.")
 

@@ -130,6 +130,7 @@ def test_only_what_is_permitted_is_offered():
                 sign_in(page, user, user + "pw")
                 page.wait_text("created /app/password")
                 page.wait_text("Values")
+                page.wait("!document.querySelector('.unchecked')")
                 assert page.run(OFFERS) == "Show values," + new + ("Download," + at_home).rstrip(",") and "hunter2" not in page.text()
                 go(page, "/other/k")
                 page.wait_text("No history is kept here")
