@@ -298,6 +298,39 @@ def test_rename_and_delete_name_the_machines_that_pull():
                     settle(page)
 
 
+def test_a_key_that_expires_during_the_edit_does_not_return_with_its_last_seconds():
+    for expiring, typed, lasts_s in ("/d/k", "", None), ("/d/k", "2h", 7200), ("/d", "", None):
+        with Member() as server:
+            put(server, "/d/k", "1", ttl=600)
+            with Tab(server, "#/d/k") as page:
+                page.wait("!document.getElementById('live').hidden")
+                page.click("button.edit")
+                page.type("+")
+                server.ctl(*(["updatedir"] if expiring == "/d" else ["update", "--refresh"]), "--ttl", "1", expiring)
+                page.wait("!document.getElementById('row/d/k')")
+                page.activate(".editor button.main")
+                assert settle(page).startswith("Not saved. This key expired while you were editing. Create again makes it permanent")
+                look_at(page, "expired")
+                retype(page, "input.time", typed)
+                page.activate("button.overwrite")
+                assert settle(page) is None and server.get("/d/k") == "1+"
+                ttl = server.node("/d/k").get("ttl")
+                assert ttl > lasts_s / 2 if lasts_s else ttl is None
+
+
+def test_a_conflict_says_what_overwrite_saves():
+    with Member() as server:
+        put(server, "/k", "a")
+        with Tab(server, "#/k") as page:
+            page.click("button.edit")
+            put(server, "/k", "b")
+            page.activate(".editor button.main")
+            assert settle(page).endswith("Overwrite saves the merged text.")
+            retype(page, "textarea", "a and b")
+            page.activate("button.overwrite")
+            assert settle(page) is None and server.get("/k") == "a and b"
+
+
 def test_overwrite_leaves_the_ttl_that_the_field_shows():
     field = "document.querySelector('input.time').value"
     with Member() as server:
