@@ -58,6 +58,21 @@ def test_never_open():
         assert p.shell("copse user list").stdout == "root\n"
 
 
+def test_plain_clients_need_a_password_and_members_a_certificate():
+    with Prod(is_plain=True) as p:
+        m1, = p.init("m1")
+        m1.start().insist("/a", "1")
+        m2, = p.init("m2")
+        p.says(re.search(r"copse member add m2 .*", p.printed).group(), "Added member")
+        m2.start().has("/a", "1")
+        for m in m1, m2:
+            try_everything(m.url, None)
+            for stranger in Client(m.peer, tls=p.tls), Client(m.peer.replace("https:", "http:")):
+                assert stranger.try_ask("GET", "/members").status in (0, 400)
+            assert "warn auth." not in m.log()
+        assert p.shell("export COPSE_CLIENT_CA_FILE=of-another-cluster; . prod/admin/env && copse get /a").stdout == "1\n"
+
+
 def test_restored_data_is_closed():
     """The backup is of an open server, where somebody has made root and has let guests in."""
     with Prod() as p, Member() as old:

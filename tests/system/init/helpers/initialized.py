@@ -14,9 +14,11 @@ from lib.member import PATIENT, Member, copse, environment
 class Initialized(Member):
     """Is started by hand, in its folder."""
 
-    def __init__(self, top, name):
+    def __init__(self, top, name, is_plain=False):
         super().__init__(top=top, name=name)
-        self.url, self.peer = (url.replace("http:", "https:") for url in (self.url, self.peer))
+        self.peer = self.peer.replace("http:", "https:")
+        if not is_plain:
+            self.url = self.url.replace("http:", "https:")
         self.folder = self.popen["cwd"] = os.path.join(top, "prod", name)
         self.data = os.path.join(self.folder, name + ".copse")
         self.word = "%s=127.0.0.1:%d:%d" % (name, self.port, Client(self.peer).port)
@@ -31,8 +33,9 @@ class Initialized(Member):
 class Prod(contextlib.ExitStack):
     """The directory prod, and its members."""
 
-    def __init__(self):
+    def __init__(self, is_plain=False):
         super().__init__()
+        self.is_plain = is_plain
         self.top = self.enter_context(tempfile.TemporaryDirectory(prefix="copse-init-"))
         self.all, self.tls, self.root, self.printed = [], None, None, ""
 
@@ -40,14 +43,15 @@ class Prod(contextlib.ExitStack):
         return os.path.join(self.top, "prod", *names)
 
     def init(self, *names):
-        members = [Initialized(self.top, name) for name in names]
-        code, self.printed = copse("init", self.path(), *(m.word for m in members))
+        members = [Initialized(self.top, name, self.is_plain) for name in names]
+        options = ["--plain"] if self.is_plain and not self.all else []
+        code, self.printed = copse("init", *options, self.path(), *(m.word for m in members))
         assert code == 0, self.printed
         self.tls = ssl.create_default_context(cafile=self.path("ca.pem"))
         with open(self.path("admin", "password"), encoding="ascii") as f:
             self.root = "root:" + f.read().strip()
         for m in members:
-            m.tls_context, m.user = self.tls, self.root
+            m.tls_context, m.user = None if self.is_plain else self.tls, self.root
             self.push(m.__exit__)
         self.all += members
         return members
