@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 
+from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, needs, run, wait_for
 from lib.member import Member, Proxy, copse, environment, free_url
@@ -203,6 +204,27 @@ def test_the_flag_that_lacks_a_url_is_named():
         assert "missing from --initial-cluster=new=" + new.peer in new.log(), new.log()
         assert new.launch("new=%s,new=%s" % (new.peer, more)).ended() == 2
         assert "missing from --initial-advertise-peer-urls=" + new.peer in new.log(), new.log()
+
+
+def test_a_server_takes_no_call_of_a_member_while_it_is_alone():
+    def reason(m, path):
+        """The call lacks what a stream or a snapshot needs, so it is refused in any case."""
+        cluster_id = m.ask("GET", "/v2/members").headers["X-Etcd-Cluster-Id"]
+        headers = {"X-Copse-Wire": "1", "X-Copse-Cluster": cluster_id, "X-Copse-From": "5", "X-Copse-To": m.read("/v2/stats/self")["id"]}
+        return Client(m.peer).ask("POST", "/copse/v1/" + path, headers=headers).text
+
+    def is_alone(m):
+        (result,) = {"alone in its cluster" in reason(m, path) for path in ("stream", "snapshot")}
+        return result
+
+    with Member() as m:
+        assert is_alone(m)
+        member_id = re.search(r"ID (\w+)", m.ctl("member", "add", "m2", free_url()).stdout)[1]
+        assert not is_alone(m)
+        assert m.stop() == 0
+        assert not is_alone(m.start())
+        m.ctl("member", "remove", member_id)
+        wait_for(lambda: "alone in its cluster" in reason(m, "stream"), "it still takes calls")
 
 
 if __name__ == "__main__":

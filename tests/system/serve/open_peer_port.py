@@ -1,14 +1,14 @@
 #!/usr/bin/env python3
 # suites: address
-"""A member with accounts warns if other machines can call its peer port without a certificate, and one without accounts if --address
-has opened it. It listens on all addresses for that, so the test has a network of its own."""
+"""A member with accounts warns if other machines can call its peer port without a certificate, once it is not alone. One without accounts
+warns if they can call its client port. It listens on all addresses for that, so the test has a network of its own."""
 import os
 import subprocess
 import sys
 import tempfile
 
 from lib.harness import wait_for
-from lib.member import Member, copse
+from lib.member import Member, copse, free_url
 from lib.own_network import run_in_own_network
 
 
@@ -25,6 +25,9 @@ def warns(scheme, host, *flags, accounts=True):
         server.start()
         wait_for(lambda: not accounts or "auth.guest_is_open" in server.log(), "the member does not catch up")
         server.put("/after")
+        assert "auth.peer_port_is_open" not in server.log()
+        assert server.ask("POST", "/v2/members", {"peerURLs": [free_url().replace("http", scheme)]}).status == 201
+        server.put("/with-another-member")
         assert server.stop() == 0
         return "auth.peer_port_is_open" in server.log()
 
@@ -54,6 +57,25 @@ def test_address_without_accounts():
             if is_open:
                 server.logs("auth.disabled")
             assert server.stop() == 0 and ("auth.disabled" in server.log()) == is_open
+
+
+def warnings_in_status(server):
+    return [warning["kind"] for warning in server.read("/v2/status")["warnings"]]
+
+
+def test_a_listen_url_without_accounts():
+    for host, is_open in ("0.0.0.0", True), ("127.0.0.1", False):
+        server = Member()
+        server.flags = ["--listen-client-urls", server.url.replace("127.0.0.1", host)]
+        with server:
+            server.put("/a")
+            assert warnings_in_status(server) == (["no_password"] if is_open else [])
+            assert server.ctl("status", status=None).stdout.count("has no password") == is_open
+            if is_open:
+                server.logs("auth.disabled")
+            server.enable_accounts()
+            assert warnings_in_status(server) == []
+            assert server.stop() == 0 and server.log().count("auth.disabled") == is_open
 
 
 def test_a_certificate_protects_only_if_clients_need_one_too():

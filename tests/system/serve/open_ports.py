@@ -89,8 +89,9 @@ def try_row(site, row):
         assert stranger_gets(site, m.url, "/v2/keys/secret") == (reaches_client_port and not has_accounts)
         assert m.stop() == 0
         assert first_lines.count("warn tls.plain_url") == (reaches_client_port and has_certificates)
-        assert first_lines.count("warn auth.peer_port_is_open") == (reaches_peer_port and has_certificates)
-        assert m.log().count("warn auth.peer_port_is_open") == (reaches_peer_port and (has_certificates or has_accounts))
+        takes_members = reaches_peer_port and row.members > 1
+        assert first_lines.count("warn auth.peer_port_is_open") == (takes_members and has_certificates)
+        assert m.log().count("warn auth.peer_port_is_open") == (takes_members and (has_certificates or has_accounts))
 
 
 def rows():
