@@ -9,7 +9,7 @@ import sys
 
 from lib.client import Client
 from lib.cluster import Cluster
-from lib.harness import run, wait_for
+from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member, copse, free_url
 from lib.mock import Mock
 from lib.plain_program import plain_program
@@ -123,6 +123,19 @@ def test_a_copy_runs_beside_the_original():
             finally:
                 copy.stop()
             shows(c.all, "^%d of %d" % (size, size))
+
+
+def test_quiet_shows_the_members_only_after_a_failure():
+    with Cluster(2) as c:
+        c.start()
+        m1, m2 = c.all
+        shows(c.all, "^2 of 2")
+        assert m1.ctl("status", "--quiet", "--wait", "%ds" % PATIENCE_S).stdout == ""
+        for words in [], ["--without", "m2"]:  # an even number of members is a problem, and no majority is left
+            assert "\nNAME " in m1.ctl("status", "--quiet", *words, status=5).stdout
+        assert m2.stop() == 0
+        shows([m1], "^1 of 2")
+        assert "\nNAME " in m1.ctl("status", "--quiet", "--wait", "1s", status=5).stdout
 
 
 def test_a_member_that_joins_is_no_split():
