@@ -64,6 +64,8 @@ def environment_of(settings):
 def run(unit, pid_file=None):
     settings = settings_of(unit)
     environment = environment_of(settings)
+    if any("\n%s:" % user not in "\n" + read("/etc/passwd") for user in settings.get("User", [])[-1:] if not user.isdigit()):
+        sys.exit(217)  # as systemd does for an unknown user
     if pid_file:
         with open(pid_file, "w", encoding="ascii") as f:
             f.write("%d\n" % os.getpid())
