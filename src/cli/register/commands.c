@@ -28,6 +28,6 @@ const struct ctl_command register_commands[] = {
          "To keep a key while a command runs, use `copse lock --value VALUE KEY -- COMMAND`.\n"
          "It stops the command if the key is lost, and does not fill in {host}.",
      .is_no_transaction = true,
-     .examples = {"register --health ./is-up '/services/web/{host}' '{host}:8080'"}},
+     .examples = {"register --health ./is-up '/services/web/{host}' 10.0.0.11:8080"}},
     {0},
 };
