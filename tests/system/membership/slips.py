@@ -168,7 +168,7 @@ def test_a_client_port_in_member_add_is_named():
 def test_member_add_says_how_to_write_a_peer_url():
     with Member() as m:
         for verb, typed, example in (("add", "10.0.0.2:2380", "10.0.0.2:2380"), ("update", "node2:7001", "node2:7001"),
-                                     ("add", "node2", "HOST:2380"), ("add", "http://a b:1", "HOST:2380")):
+                                     ("add", "node 2", "HOST:2380"), ("add", "http://a b:1", "HOST:2380")):
             said = m.ctl("member", verb, "default", typed, status=1).stderr
             assert said.endswith(" such as http://%s\n" % example) and "parse" not in said, said
         code, text = copse("etcdctl", "--endpoints", m.url, "member", "add", "m2", "10.0.0.2:2380")

@@ -1,0 +1,53 @@
+#include "cli/members/bare_host.h"
+
+#include "base/proto/peer_url.h"
+#include "client/servers/members.h"
+#include "client/servers/reply.h"
+
+bool bare_host_read(struct member_address *out, const char *word)
+{
+    struct span host = span_of(word);
+
+    if (host.len > 2 && word[0] == '[' && word[host.len - 1] == ']')
+        host = span_make(word + 1, host.len - 2);
+    return member_address_read_host(out, host, NULL) == 0;
+}
+
+int bare_host_url(struct buf *out, const struct member_address *host, const json_t *members,
+                  const char *id, struct buf *why)
+{
+    struct peer_url model = {.scheme = SPAN("")};
+    bool differ = false;
+    json_t *m, *text;
+    size_t i, k;
+
+    json_array_foreach(members, i, m)
+    {
+        if (id != NULL && strcmp(member_text(m, "id"), id) != 0)
+            continue;
+        json_array_foreach(json_object_get(m, "peerURLs"), k, text)
+        {
+            struct peer_url url = peer_url_split(span_of(json_text(text)));
+
+            if (model.scheme.len == 0)
+                model = url;
+            differ |= !span_eq(url.scheme, model.scheme) || !span_eq(url.port, model.port);
+        }
+    }
+    if (model.scheme.len == 0) {
+        if (id != NULL)
+            buf_printf(why, "Couldn't find a member in the cluster with an ID of %s.", id);
+        else
+            buf_lit(why, "The cluster lists no peer URL, so give a whole one.");
+        return ERR_USAGE;
+    }
+    buf_printf(out, "%.*s://", (int)model.scheme.len, model.scheme.ptr);
+    member_address_host(out, host);
+    buf_printf(out, ":%.*s", (int)model.port.len, model.port.ptr);
+    if (!differ)
+        return 0;
+    buf_printf(why,
+               "The present peer URLs differ in scheme or port, so give a whole one, such as %s",
+               buf_cstr(out));
+    return ERR_USAGE;
+}
