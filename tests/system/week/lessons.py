@@ -148,7 +148,7 @@ def test_after_the_page_with_tls(lan):
     reader.must("web1", "mkdir /etc/copse/pull")
     type_the_later_lessons(reader)
 
-    assert "Warning" not in reader.follow("grow-with-tls").partition("3 of 3 members up")[2]
+    assert not re.search("Warning|Note|ETCD_|survive no more", reader.follow("grow-with-tls"))
     reader.type_console(steps_of("server.md"))
     check_the_grown_cluster(reader, "https")
 
