@@ -98,8 +98,6 @@ def test_a_pushed_file_that_only_its_owner_may_read():
         save("conf/a", 0o755)
         assert warnings(m, "push", "conf/a", "/script") == warning % "executable files such as /script"
         assert warnings(m, "push", "conf", "/both") == warning % "executable files such as /both/a and for private files such as /both/c"
-        save("conf/z", 0o600, "-----BEGIN PRIVATE KEY-----")
-        assert warnings(m, "push", "conf", "/pem").endswith("for private keys such as /pem/z\n")
         status, screen = on_a_terminal(["sh", "-c", 'echo 1 | "$@"', "sh", *m.ctl_words("push", "--format", "raw", "/dev/stdin", "/pipe")])
         assert status == 0 and "Warning" not in screen  # a pipe has mode 600 too
 

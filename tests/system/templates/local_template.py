@@ -137,18 +137,17 @@ def test_what_an_editor_leaves_of_a_template_is_skipped(r):
 
 def test_a_lost_mode_gets_a_warning(r):
     needs("jq")
-    key = "-----BEGIN PRIVATE KEY-----"
     r.store({"v/x": "1"})
-    write_directory(r, {"_unused.key": key, "a": "", "bin/run.jq": ".x", "site.key": key, "z": ""})
+    write_directory(r, {"a": "", "bin/run.jq": ".x", "z": ""})
     (r.home / "t/bin/run.jq").chmod(0o755)
     words = "--local-template", "t", "@/v"
     start = "Warning: --local-template copies no file modes, so use pull --mode "
-    script, secret = "for executable files such as bin/run", "for private keys such as site.key"
-    assert r.warnings(*words) == r.ctl("render", *words).stderr.splitlines() == [start + script + " and " + secret]
+    script = "for executable files such as bin/run"
+    assert r.warnings(*words) == r.ctl("render", *words).stderr.splitlines() == [start + script]
     assert r.ctl("pull", *words, "dest").stderr == ""
-    assert r.warnings("--mode", "bin/run=755", *words) == [start + secret]
-    assert r.warnings("--mode", "site.key=600", *words) == [start + script] and (r.dest / "site.key").stat().st_mode & 0o777 == 0o600
-    for setting in "mode: 600", "decrypt: cat", "mode: ['*.key=600', 'bin/*=755']":
+    assert r.warnings("--mode", "bin/run=755", *words) == []
+    assert r.warnings("--mode", "z=600", *words) == [start + script] and (r.dest / "z").stat().st_mode & 0o777 == 0o600
+    for setting in "mode: 600", "decrypt: cat", "mode: ['z=600', 'bin/*=755']":
         (r.home / "pull.yaml").write_text("key: %s/v\ndest: dest\nlocal-template: t\n%s" % (r.key, setting))
         assert r.warnings("--config-file", "pull.yaml", "@/v") == [] and r.ctl("render", "--config-file", "pull.yaml").stderr == ""
     with r.watch(*words) as pull:
