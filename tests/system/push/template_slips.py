@@ -8,14 +8,11 @@ import tempfile
 from lib.harness import needs, run
 from lib.member import Member
 from system.push.helpers.pushing import stored
-from system.push.helpers.work_tree import commit, write
+from system.push.helpers.work_tree import write
 from system.rollout.helpers.machines import on_a_terminal
 
 OF_WORDS = ("Warning: %s: a template gets a string, not a boolean, for %s; "
             "write false or true if the template tests the value, or put the word in quotes if it prints it")
-OF_FILES = ("Warning: . has editors' backups or swap files, which pull --template would deliver unrendered: %s; "
-            "delete them and push with --delete%s; --delete removes all keys that the source lacks")
-OR_GIT = ", or push with --git --delete if git does not track them"
 
 
 class Source:
@@ -71,30 +68,6 @@ def test_words_that_are_meant_or_stay_in_their_file_get_no_warning(m):
                               ("v.yaml", "a: no\n", ["--format", "raw", "v.yaml"]),
                               ("v.yaml", "a: no\n", ["."])):
         assert Source(m, {name: text}).warnings(*words) == [], (text, words)
-
-
-def test_files_of_editors_are_stored_until_the_user_deletes_them(m):
-    meant = {"a.j2": "1", "copied~": "2", "sub": {"b.jq": "3"}}
-    files = {**meant, "a.j2~": "4", "sub": {"b.jq": "3", ".b.jq.swp": "5"}}
-    s = Source(m, files)
-    assert s.warnings(".") == [OF_FILES % ("a.j2~, sub/.b.jq.swp", OR_GIT)]
-    assert s.stored() == files
-    assert s.warnings("--exclude", "sub", ".") == [OF_FILES % ("a.j2~", OR_GIT)]
-    assert s.push_from_a_script(".").stderr == ""
-    for name in "a.j2~", "sub/.b.jq.swp":
-        (s.home / name).unlink()
-    assert s.warnings("--delete", ".") == [] and s.stored() == meant
-
-
-def test_git_is_advised_only_until_it_is_used(m):
-    needs("git")
-    s = Source(m, {})
-    commit(s.home, {"a.j2": "1", "a.j2.bak": "committed"})
-    write(s.home, {"a.j2~": "not committed"})
-    assert s.warnings(".") == [OF_FILES % ("a.j2.bak, a.j2~", OR_GIT)]
-    assert s.warnings("--git", "--delete", ".") == [OF_FILES % ("a.j2.bak", "")]
-    (s.home / "a.j2.bak").unlink()
-    assert s.warnings("--git", "--delete", ".") == [] and s.stored() == {"a.j2": "1"}
 
 
 def main():

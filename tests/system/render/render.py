@@ -137,7 +137,7 @@ def test_git_applies(r):
     write(r.home, {"sample": "2"})
     done = offline(r, "--git", "--from", "repo/cfg=@", "--from", "sample=@/b", "--format", "env", "@")
     assert (done.stdout, done.stderr) == ("a=1\nb=2\n", "")
-    assert "git ignores: site.key" in offline(r, "--from", "repo/cfg=@", "@").stderr
+    assert "site.key: git ignores this" in offline(r, "--from", "repo/cfg=@", "@", status=1).stderr
 
 
 def test_diff(r):
