@@ -8,6 +8,7 @@ import sys
 from lib.harness import run
 from lib.member import Member
 from system.push.helpers.pushing import push, save
+from system.rollout.helpers.machines import on_a_terminal
 
 COMMENT = "# " + "x" * 80 + "\n"
 OLD, NEW = COMMENT + "workers: 4\n", COMMENT + "workers: 8\n"
@@ -31,6 +32,20 @@ def test_each_command_shows_the_changed_line():
             assert [line for line in shown if "workers:" in line or "#" in line] == [["-", "workers:", "4"], ["+", "workers:", "8"]], command
             assert "--diff needs --dry-run" in m.ctl(command, "--diff", *words, status=1).stderr
         assert m.index() == index
+
+
+def test_a_log_gets_only_the_sizes_of_short_values():
+    with Member() as m:
+        m.ctl("history", "--keep", "1d", "/web")
+        for key, value in ("/new", "pecan"), ("/web/conf", "pecan"), ("/web/conf", "nut"):
+            m.ctl("set", key, value)
+        line = json.dumps({"key": "/web/conf", "value": "pecan"}) + "\n"
+        for command, *words in (("push", save(m, "conf", "pecan"), "/web/conf"), ("import", save(m, "lines", line)), ("rollback", "/web"),
+                                ("cp", "--replace", "/new", "/web/conf"), ("mv", "--replace", "/new", "/web/conf")):
+            logged = m.ctl(command, "--dry-run", *words).stdout
+            assert "~ /web/conf (3 bytes) -> (5 bytes)\n" in logged and "pecan" not in logged, command
+            assert '~ /web/conf "nut" -> "pecan"\n' in m.ctl(command, "--dry-run", "--diff", *words).stdout, command
+            assert '~ /web/conf "nut" -> "pecan"' in on_a_terminal(m.ctl_words(command, "--dry-run", *words))[1], command
 
 
 def test_what_gets_lines_of_its_own():
