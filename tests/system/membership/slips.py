@@ -141,9 +141,11 @@ def test_a_host_may_be_spelled_in_any_way():
         assert not any("member.moved" in m.log() for m in c.all)
 
 
-def test_a_new_name_does_not_hide_the_data_in_silence():
-    def log_of(name, *flags):
-        with Unplaced(*flags, top=top, name=name, cwd=top) as m:
+def test_a_new_name_does_not_hide_the_data():
+    def log_of(name, *flags, command="serve"):
+        m = Unplaced(*flags, top=top, name=name, cwd=top)
+        m.command = [command]
+        with m:
             log = m.log()
         os.remove(m.log_path)
         return log
@@ -152,7 +154,12 @@ def test_a_new_name_does_not_hide_the_data_in_silence():
         os.mkdir(top + "/empty.copse")
         with Unplaced(top=top, cwd=top) as running:
             assert "other_beside" not in running.log() + log_of("second")
-        log = log_of("m1")
+        for flags in [], ["--print-config"]:
+            refused = Unplaced(*flags, top=top, name="new", cwd=top).launch()
+            assert refused.ended() == 2 and re.search("(default|second).copse has the data of an earlier run", refused.log())
+            os.remove(refused.log_path)
+        assert not os.path.exists(top + "/new.copse/member/lineage")
+        log = log_of("m1", command="etcd")
         assert "--data-dir default.copse" in log and "--data-dir second.copse" in log and log.count("warn datadir.other_beside") == 2, log
         assert "other_beside" not in log_of("m1") + log_of("m2", "--data-dir", "m2.copse")
 

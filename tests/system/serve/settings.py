@@ -154,9 +154,13 @@ def test_directories_of_etcd_are_named():
         assert done.returncode == 1 and "belongs to etcd" in done.stderr, done
 
 
-def test_a_start_beside_data_of_etcd_says_so():
+def test_a_start_beside_data_of_etcd_needs_a_data_dir_and_says_so():
     with tempfile.TemporaryDirectory() as top:
         make_etcd_dir(os.path.join(top, "default.etcd"), ETCD_LOGS[0])
+        for command in "serve", "etcd":
+            for name, status in ("default", 2), ("other", 0):
+                done = forks.run([os.environ["COPSE"], command, "--name", name, "--print-config"], cwd=top)
+                assert done.returncode == status and ("default.etcd belongs to etcd" in done.stderr) == (status != 0), done
         for told in 1, 0:  # the second start has data of its own
             with Member("--data-dir", os.path.join(top, "default.copse")) as s:
                 wait_for(lambda s=s: "server.serving" in s.log(), "the end of the start")
@@ -165,7 +169,7 @@ def test_a_start_beside_data_of_etcd_says_so():
 
 def test_only_a_misspelt_variable_that_would_leave_the_server_open_stops_it():
     for name, meant in (("COPSE_AUTH_ROOTHASH", "COPSE_AUTH_ROOT_HASH"), ("COPSE_auth_root_hash", "COPSE_AUTH_ROOT_HASH"),
-                        ("COPSE_CLIENT_CERTS_AUTH", "COPSE_CLIENT_CERT_AUTH"), ("COPSE_PEER_TRUSTED_CA", "COPSE_PEER_TRUSTED_CA_FILE"),
+                        ("COPSE_CLIENT_CERTS_AUTH", "COPSE_CLIENT_CERT_AUTH"), ("COPSE_PEER_TRUST_CA_FILE", "COPSE_PEER_TRUSTED_CA_FILE"),
                         ("COPSE_DEFAULT_TRUSTED_CAFILE", "COPSE_DEFAULT_TRUSTED_CA_FILE")):
         done = serve("--print-config", env={name: "x"})
         assert done.returncode == 2 and "unknown variable %s; did you mean %s?" % (name, meant) in done.stderr, done
