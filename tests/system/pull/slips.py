@@ -2,12 +2,9 @@
 # suites: quick address
 """Commands that work, but not as the user has meant. People get a warning, but the name etcdctl and repeated jobs do not."""
 import os
-import subprocess
 import sys
-import tempfile
 
-from lib.harness import PATIENCE_S, run
-from lib.member import environment
+from lib.harness import run
 from system.pull.helpers.machine import Machine
 from system.rollout.helpers.machines import on_a_terminal
 
@@ -54,19 +51,29 @@ def test_other_full_paths_are_harmless():
         assert warnings(m, "pull", *CHECK, "--exclude", "local.conf", "/web", live) == ""
 
 
-def test_a_repeated_command():
-    with Machine() as m, tempfile.TemporaryFile("w+") as journal:
-        for option, *more in ["--check"], ["--health", "--bake", "100ms"], ["--reload"]:
-            m.store(option)
-            words = "pull", option, "false", option, "true", *more, "/web", "dest"
-            assert warnings(m, *words) == "Warning: only the last %s counts. To run several commands, join them with &&.\n" % option
-            check_that_only_people_are_warned(m, *words)
-        env = environment(JOURNAL_STREAM="{0.st_dev}:{0.st_ino}".format(os.fstat(journal.fileno())))
-        subprocess.run(m.ctl_words(*words), cwd=m.home, env=env, stdout=journal, stderr=journal, timeout=PATIENCE_S, check=True)
-        journal.seek(0)
-        assert "only the last --reload" in journal.read()
-        assert "last --check" in warnings(m, "render", "--check", "false {}", "--check", "true {}", "/web", "rendered")
-        assert "last --health" in warnings(m, "register", "--health", "false", "--health", "true", status=1)
+def test_a_second_command_is_refused():
+    with Machine() as m:
+        m.store("one")
+        for option in "--check", "--health", "--reload":
+            said = m.pull(option, "touch first", option, "touch second", status=1).stderr
+            assert "give %s only once, and join several commands with &&" % option in said
+        assert "--check only once" in m.ctl("render", "--check", "false {}", "--check", "true {}", "/web", status=1).stderr
+        assert "--health only once" in m.ctl("register", "--health", "false", "--health", "true", "/k", "v", status=1).stderr
+        assert not list(m.home.iterdir())
+
+
+def test_a_check_of_several_lines_says_which_failures_count():
+    with Machine() as m:
+        m.store("bad")
+        lines = "grep -q good {}\ntest -s {}\n"
+        for check in lines, "# both\n\n" + lines, "true &&\n" + lines, "true\nset -e\n" + lines, "set -o pipefail\n" + lines:
+            assert "--check has several lines" in m.pull("--check", check, status=1).stderr, check
+        for check in ("set -e\n" + lines, "# both\n  set -ue\n" + lines, "set -o errexit\n" + lines, "grep -q good {} &&\n\n  test -s {}\n",
+                      "cat {} |\n grep -q \\\n good", "\ngrep -q good {}\n# done\n"):
+            m.pull("--check", check, status=6)
+        assert not m.dest.exists()
+        m.pull("--check", "set +e\n" + lines, "--reload", "false\ntrue")
+        assert m.dest.read_text() == "bad"
 
 
 def test_an_option_may_be_overridden():
