@@ -25,11 +25,12 @@ def test_it_prints_the_same_as_the_server(m):
     m.ctl("set", "--ttl", "3600", "/app/long", "1")
     saved, copy = str(back_up(m)), m.dir + "/copy"
     copse("backup", "--data-dir", m.data, "--backup-dir", copy)
-    for words in [], ["--hidden"], ["app/"], ["/app/blob", "/app-2"], ["/", "/_top"]:
+    for words in ["--hidden=false"], ["--hidden"], ["--hidden=false", "app/"], ["/app/blob", "/app-2"], ["/", "/_top", "/app/only/_hidden"]:
         wanted = m.ctl("export", *words)
         for source in saved, copy, m.data:
             done = copse("export", "--from", source, *words)
             assert (done.stdout, done.stderr) == (wanted.stdout, wanted.stderr), (source, words)
+    assert "is a hidden key" in m.ctl("export", "--from", saved, status=1).stderr
 
 
 def test_leases_and_expired_keys_are_left_out(m):

@@ -97,15 +97,16 @@ def test_export_refuses_a_missing_or_nested_directory(m):
         assert "/e/a/in is inside /e/a" in done.stderr and not done.stdout
 
 
-def test_export_counts_the_hidden_keys_of_each_directory(m):
+def test_export_finds_the_hidden_keys_of_each_directory(m):
     visible = {"/h/odd/k": "1", "/h/a/k": "2", "/h/b/k": "3"}
     store(m, {**visible, "/h/odd/_in/k": "4"})
     for directories in with_odd_one("/h/odd", "/h/a", "/h/b"):
-        done = m.ctl("export", *directories)
-        assert values_of(done.stdout) == visible and "1 left out, /h/odd/_in/k" in done.stderr
+        done = m.ctl("export", *directories, status=1)
+        assert done.stdout == "" and "/h/odd/_in/k is a hidden key" in done.stderr
+        assert values_of(m.ctl("export", "--hidden=false", *directories).stdout) == visible
     for directories in with_odd_pair("/h/odd", "/h/odd/_in", "/h/a"):
         done = m.ctl("export", *directories)
-        assert values_of(done.stdout).keys() == {"/h/odd/k", "/h/odd/_in/k", "/h/a/k"} and "left out" not in done.stderr
+        assert values_of(done.stdout).keys() == {"/h/odd/k", "/h/odd/_in/k", "/h/a/k"}
 
 
 def test_import_deletes_in_each_exported_directory_and_nowhere_else(m):
