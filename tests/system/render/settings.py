@@ -7,7 +7,6 @@ import shlex
 import signal
 import subprocess
 
-from lib import forks
 from lib.background import Background
 from lib.harness import wait_for
 from lib.member import PATIENT, environment
@@ -48,7 +47,6 @@ def test_host_is_replaced(r):
     assert content(r.dest) == wanted
     for name in "localhost", "LocalHost.localdomain", "..", "a/b", "a:b", "(none)":
         assert "{host} cannot be" in r.ctl(*PULL, "--host", name, status=1).stderr
-    assert "--host needs --config-file" in r.ctl("pull", "--host", "a", "@", "dest", status=1).stderr
     settle(r, "layer: [@/{host}]\n")
     assert "needs quotes" in r.ctl(*PULL, status=1).stderr
     settle(r, "key: @/lb3/t\ndest: to-{host}\n")
@@ -92,17 +90,30 @@ def test_host_is_the_short_name_of_the_machine(r):
 
 def test_a_variable_in_an_optional_layer_gets_a_warning(r):
     r.store({"base/a": "1"})
-    for key in "@/$HOSTNAME", "@/{host}":
-        assert "variables are not expanded" in r.warnings("--layer", key, "--optional", key, "@/base")[0]
+    assert "variables are not expanded" in r.warnings("--layer", "@/$HOSTNAME", "--optional", "@/$HOSTNAME", "@/base")[0]
 
 
-def test_a_script_hears_of_a_host_that_is_not_replaced(r):
-    r.store({"base/a": "1", "there/{host}/a": "2"})
-    for key, warns in ("@/{host}", True), ("@/$HOSTNAME", False), ("@/lb1", False), ("@/there/{host}", False):
-        words = "pull", "--layer", key, "--optional", key, "@/base", "dest"
-        assert ("{host} works only in a settings file" in r.ctl(*words).stderr) == warns, key
-        program, *rest = r.member.ctl_words(*r.words(words))
-        assert forks.run([program, "etcdctl", *rest], cwd=str(r.home), env=r.env).stderr == ""
+def test_host_means_the_same_on_the_command_line(r):
+    wanted = store_for(r, "lb2")
+    layers = "--layer", "@/{host}/{host}", "--layer", "@/{host}/none", "--optional", "@/{host}/none", "--live", "l=@/{host}/live"
+    words = *layers, "--template", "@/{host}/t", "--render", "cat $COPSE_TEMPLATE; tr -d ' \\n'; echo {host}"
+    assert r.ctl("pull", "--host", "lb2", "--report", "@/status/{host}", *words, "@/{host}/base", "dest").stderr == ""
+    assert content(r.dest) == wanted and json.loads(r.member.get(r.key + "/status/lb2"))["template"] == r.key + "/{host}/t"
+    assert r.ctl("render", "--host", "lb2", *words, "@/{host}/base").stdout == wanted.decode()
+    assert "name a machine with --host" in r.ctl("render", *words, "@/lb2/base", status=1).stderr
+    done = r.ctl("run", "--host", "lb2", "--layer", "@/{host}/live", "@/{host}/base", "--", "sh", "-c", "echo $a $c {host}")
+    assert (done.stdout, done.stderr) == ("1 3 {host}\n", "")
+    assert "{host} cannot be" in r.ctl("run", "--host", "localhost", "@/{host}", "--", "true", status=1).stderr
+    settle(r, "host: lb2\n")
+    assert "dest: {host} is not replaced" in r.ctl(*PULL, "@/{host}/t", "to-{host}").stderr and content(r.home / "to-{host}") == b"T"
+
+
+def test_host_names_the_account_on_the_command_line(_):
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.enable_accounts(lb2=(["/web", "/web/*"], []))
+        assert m.ctl("-u", "{host}:lb2pw", "run", "--host", "lb2", "/web", "--", "printenv", "a").stdout == "1\n"
+        assert m.ctl("-u", "{host}:lb2pw", "pull", "--host", "lb2", "--format", "env", "/web", "-").stdout == "a=1\n"
 
 
 def test_the_file_takes_what_the_servers_takes(r):
