@@ -99,6 +99,24 @@ def test_two_pulls_with_one_report_notice_it():
                 assert "two_writers" not in m.becomes("current")
 
 
+def test_a_report_does_not_vouch_for_another_service_that_has_stopped():
+    with Service() as m:
+        m.store({"a": "1", "b": "1"})
+        words = m.ctl_words("pull", "--watch", "--interval", "0", "--heartbeat", "1h", *REPORT)
+        with Background([*words, "/web/a", "a"], cwd=m.home) as first:
+            m.becomes("current", key="/web/a")
+            with Background([*words, "/web/b", "b"], cwd=m.home) as second:
+                m.becomes("current", key="/web/b")
+                first.terminate()
+                first.ended()
+                for value in "2", "3":
+                    index = m.put("/web/b", value)
+                    m.becomes("failed", "another running pull has written this report, for other keys", key="/web/b", index=index)
+                second.says("give each service its own --report, and restart both")
+        with Background([*words, "/web/a", "a"], cwd=m.home):
+            m.becomes("current", key="/web/a")
+
+
 def test_an_imported_report_is_no_rival():
     with Service() as m:
         m.store("one")
