@@ -2,6 +2,7 @@
 # suites: address
 """reports.py [TEST...] - how pull stores its report, and what rollout makes of reports."""
 import datetime
+import contextlib
 import json
 import re
 import shutil
@@ -62,6 +63,26 @@ def test_all_inputs_count_and_a_refresh_does_not():
             rollout(site, status=0)
             m.ask(method, "/v2/keys" + path, body)
             assert rollout(site)[0].endswith("behind (%s has changed)" % path[:5]), path
+
+
+def test_wait_ends_once_every_check_has_failed():
+    with Member() as m, Site(m) as site, contextlib.ExitStack() as stack:
+        good = pull_once(site, "m")
+        m.put("/web/port", "81")
+        store(site, "all/fine", pull_once(site, "m"))
+        for name in "all/a", "all/b":
+            site.ctl("pull", "--check", "false", "--report", "/status/" + name, "/web", "checked", status=6)
+        failed = site.report("all/a")
+        hopeful = {"behind": good, "again": dict(failed, tries_again=True), "own": dict(failed, blames_change=False)}
+        for name, report in hopeful.items():
+            store(site, name + "/failed", failed)
+            store(site, name + "/other", report)
+        waiting = [stack.enter_context(waiting_rollout(site, "/status/" + name)) for name in hopeful]
+        assert [line.split()[2] for line in rollout(site, "--wait", "1h", "/status/all")] == ["failed:", "failed:", "current"]
+        for name, each in zip(hopeful, waiting):
+            for machine in "failed", "other":
+                store(site, name + "/" + machine, site.report("all/fine"))
+            assert each.ended() == 0, name
 
 
 def test_wait_ends_at_a_failure_on_the_newest_change():
