@@ -26,7 +26,7 @@ def the_page_works_as_typed() -> None:
     for host in "admin", "m1", *MACHINES:
         write(host, "/etc/systemd/system/app.service", APP_UNIT)
         on(host, INSTALL)
-    (start,) = chains_of(sh(Manual().steps("start-with-tls")[0].blocks[0].command))
+    (start,) = chains_of(sh(Manual().steps("start-server")[0].blocks[0].command))
     sh(start)
     type_steps(". prod/admin/env", steps_of("one-file.md"), os.getcwd(), os.environ)
     for host in MACHINES:

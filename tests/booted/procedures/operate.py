@@ -55,7 +55,7 @@ def set_up(site, kind):
         discover(site)
     elif kind == "urls":
         set_up_with_urls(site)
-    elif kind == "plain-single":
+    elif kind == "by-hand-single":
         open_single_server(site)
     else:
         used = site.members[-1].host
@@ -64,9 +64,9 @@ def set_up(site, kind):
            "touch key.pem && echo COPSE_CONFIG_FILE=copse.yaml >service.env")
         reuse(site, used)
         if site.kind == "init":
-            Printed(site, "prod " + addresses(site.members)).type()
+            Printed(site, site.init_option + "prod " + addresses(site.members)).type()
         else:
-            with Steps(site, "set-up-plain") as steps:
+            with Steps(site, "set-up-by-hand") as steps:
                 steps.type()
         kept_ca = "ca.pem.old-*" if site.kind == "init" else "ca.pem"
         assert on(used, "cd /etc/copse && cat copse.yaml.old " + kept_ca) == "name: earlier\nearlier\n"
@@ -88,16 +88,18 @@ def set_up_with_urls(site):
               f"COPSE_ADVERTISE_CLIENT_URLS={m.client_url}\n")
         on(m.host, "echo COPSE_INITIAL_CLUSTER=%s >>/etc/default/copse && systemctl enable --now copse"
            % ",".join(founder.name + "=" + founder.peer_url for founder in site.members))
-    with Steps(site, "set-up-plain") as steps:
+    with Steps(site, "set-up-by-hand") as steps:
         steps.skip(1)
         steps.type_rest()
 
 
 def open_single_server(site):
-    for name in "start-server", "open-server":
+    """It gets no password and no timer, so that the procedures for those apply later."""
+    for name, skipped in ("own-host", [3, 4]), ("open-server", []):
         with Steps(site, name) as steps:
             steps.cast(m1=site.members[0])
-            steps.type()
+            steps.skip(*skipped)
+            steps.type_rest()
     site.env["COPSE_ENDPOINTS"] = site.members[0].client_url
 
 

@@ -15,8 +15,9 @@ from booted.procedures import operate
 from booted.procedures.site import MACHINE, Site
 from booted.procedures.steps import PROCEDURES, Steps
 
-KINDS = {"init": ("init", 3), "plain": ("plain", 3), "init-single": ("init", 1), "plain-single": ("plain", 1), "discovery": ("plain", 3),
-         "urls": ("plain", 3)}
+# How the settings are made, and how many members there are.
+KINDS = {"init": ("init", 3), "init-plain": ("init", 3), "by-hand": ("by-hand", 3), "init-single": ("init", 1),
+         "by-hand-single": ("by-hand", 1), "discovery": ("by-hand", 3), "urls": ("by-hand", 3)}
 DRAWN = 6
 CHANGE_THE_SIZE = ["add-member", "remove-member"]
 
@@ -67,7 +68,7 @@ def main(argument):
         if kind not in KINDS or not set(names.split("+")) <= {"all", *PROCEDURES}:
             sys.exit("The procedures are: all %s\nThe kinds are: %s" % (" ".join(PROCEDURES), " ".join(KINDS)))
     print("a cluster of the kind %s, seed %s" % (kind, seed))
-    site = Site(*KINDS[kind], int(seed))
+    site = Site(*KINDS[kind], int(seed), is_plain=kind == "init-plain")
     try:
         operate.set_up(site, kind)
         site.check_that_no_member_would_found()

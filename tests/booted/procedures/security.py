@@ -90,7 +90,7 @@ def change_password(site, steps):
 # ---- TLS ----
 
 def certify(site, member):
-    """Gives a new or moved member of a cluster with plain settings its certificate."""
+    """Gives a new or moved member of a cluster with hand-written settings its certificate."""
     known = dict(re.findall(r"^(\w+)=([\d.]+)", pathlib.Path("certs/admin/members").read_text(encoding="ascii"), re.M))
     for name, host in known.items():
         if host == member.host and name != member.name:
@@ -140,7 +140,7 @@ def write_backup_settings(site, host):
     write(host, "/etc/copse/backup.conf", settings)
 
 
-@procedure("client-tls", when=lambda site: not has_tls(site.members[0].client_url))
+@procedure("client-tls", when=lambda site: site.kind == "by-hand" and not has_tls(site.members[0].client_url))
 def client_tls(site, steps):
     plain_urls = [m.client_url for m in site.members]
     make_missing_certificates(site)
@@ -216,7 +216,7 @@ def change_ca(site, steps):
 @procedure("init-directory-lost", when=lambda site: site.kind == "init")
 def init_directory_lost(site, steps):
     sh("rm -r prod")
-    steps.cast(m1=site.members[0])
+    steps.cast(m1=site.members[0], texts={"init prod": "init %sprod" % site.init_option})
     steps.type()
     with Steps(site, "root-password") as password_steps:
         password_steps.cast(m1=site.random.choice(site.members))

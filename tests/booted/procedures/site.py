@@ -54,14 +54,15 @@ def has_timer(host):
 
 
 class Site:
-    def __init__(self, kind, size, seed):
+    def __init__(self, kind, size, seed, is_plain):
         self.kind, self.random = kind, random.Random(seed)
+        self.init_option = "--plain " if is_plain else ""  # for a new directory
         self.env = os.environ
         self.accounts = kind == "init"
         self.uses_sudo = kind == "init" and size > 1  # for the commands that init prints
         self.servers = list(SERVERS)
         scheme = "https" if kind == "init" else "http"
-        self.members = [Member("m%d" % n, host, "%s://%s:2380" % (scheme, host), "%s://%s:2379" % (scheme, host))
+        self.members = [Member("m%d" % n, host, "%s://%s:2380" % (scheme, host), "%s://%s:2379" % ("http" if is_plain else scheme, host))
                         for n, host in enumerate(SERVERS[:size], 1)]
         self.founders = list(self.members)
         self.equip = []  # functions of a Member that give a new or moved one what earlier procedures gave the others
@@ -115,9 +116,11 @@ class Site:
 
     def start_clients(self):
         settings = {"endpoints": os.environ["COPSE_ENDPOINTS"]}
-        if self.kind == "init":
-            settings.update({"ca-file": "/etc/copse/ca.pem", "username": "web1", "password-file": "/etc/copse/password"})
+        if "COPSE_CLIENT_CA_FILE" in os.environ:
+            settings["ca-file"] = "/etc/copse/ca.pem"
             sh("scp prod/ca.pem %s:/etc/copse/" % MACHINE)
+        if self.accounts:
+            settings.update({"username": "web1", "password-file": "/etc/copse/password"})
             self.add_account()
         variables = {"COPSE_" + name.upper().replace("-", "_").replace("CA_", "CLIENT_CA_"): value for name, value in settings.items()}
         settings.update(key="/web", dest="/etc/web.conf", interval="0", report="/status/web1")

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""The later lessons work as they stand after doc/server.md, after doc/plain-server.md, and after TLS was added to a plain server.
+"""The later lessons work as they stand after both choices of doc/server.md, and after a server for its own host was opened.
 Scripts stand in for ssh, systemd and cron."""
 import re
 import sys
@@ -19,11 +19,9 @@ sleep 3600 &
 echo $$ >"$2"
 wait
 """
-NAMED = {COMPUTER: [COMPUTER], "`m1`": [M1], "`web1`": ["web1"], "the host of the backup timer": [M1], "each host with a timer": [M1],
+NAMED = {COMPUTER: [COMPUTER], "`m1`": [M1], "the host of the backup timer": [M1], "each host with a timer": [M1],
          "each member": [M1], "each machine": []}
-PLAIN_PAGE = "start-server", "open-server", "set-password", "backup-timer-local", "copy-backups", "log-in-from-elsewhere"
 RUN_TIMER = with_stand_ins("systemctl start copse-backup")
-WITHOUT_TLS = {" --cacert /etc/copse/ca.pem": "", "https:": "http:", "ssh web1 ${SUDO-} 'tee": "# "}
 # secure-later.md shows three members.
 ONE_MEMBER = {" m2=10.0.0.2 m3=10.0.0.3": "", ",https://10.0.0.2:2379,https://10.0.0.3:2379": "", "3 of 3": "1 of 1",
               "http://10.0.0.2:2379": "http://10.0.0.1:2379", "runuser -u copse -- ": ""}
@@ -73,7 +71,7 @@ class Reader(PlainHosts):
 
         printed = wait_for(succeeds, command, pause_s=0.2).stdout
         if "/etc/cron.d/" in command:
-            wait_for(lambda: self.run_cron_job(host).returncode == 0, "the cron job fails", pause_s=0.2)
+            wait_for(lambda: self.run_cron_job("web1").returncode == 0, "the cron job fails", pause_s=0.2)
         return printed
 
     def run_cron_job(self, host):
@@ -139,26 +137,38 @@ def check_the_grown_cluster(reader, scheme):
     check_that_m1_does_not_start_without_its_data(reader.lan)
 
 
-def test_after_the_page_with_tls(lan):
+def follow_the_page(lan, choice, scheme):
     reader = Reader(lan)
     reader.must("web1", "rm -r /etc/copse")  # the cron job's host needs no copse
-    reader.follow("start-with-tls")
+    reader.follow("start-server", replacements={"m1=10.0.0.1": "m1=10.0.0.1" + choice})
     reader.follow("cron-job")
     check_the_cron_job(reader, "web1")
-    reader.must("web1", "mkdir /etc/copse/pull")
+    reader.must("web1", "rm /etc/copse/ca.pem; mkdir /etc/copse/pull")
     type_the_later_lessons(reader)
 
-    assert not re.search("Warning|Note|ETCD_|survive no more", reader.follow("grow-with-tls"))
+    assert not re.search("Warning|Note|ETCD_|survive no more", reader.follow("grow-server"))
     reader.type_console(steps_of("server.md"))
-    check_the_grown_cluster(reader, "https")
+    check_the_grown_cluster(reader, scheme)
+
+
+def test_after_the_page_with_tls(lan):
+    follow_the_page(lan, "", "https")
 
 
 def test_after_the_page_with_plain_http(lan):
+    follow_the_page(lan, " --plain", "http")
+
+
+def open_a_server_for_its_own_host(reader):
+    reader.follow("own-host")
+    reader.follow("open-server")
+    reader.must(COMPUTER, "ssh -n 10.0.0.1 cat /var/lib/root.password >root.password\n"
+                "export COPSE_ENDPOINTS=http://10.0.0.1:2379 COPSE_USERNAME=root COPSE_PASSWORD_FILE=$PWD/root.password")
+
+
+def test_after_a_server_was_opened(lan):
     reader = Reader(lan)
-    for name in PLAIN_PAGE:
-        reader.follow(name)
-    reader.follow("cron-job", replacements=WITHOUT_TLS)
-    check_the_cron_job(reader, "web1")
+    open_a_server_for_its_own_host(reader)
     type_the_later_lessons(reader)
 
     reader.follow("grow-single")
@@ -171,8 +181,7 @@ def test_after_the_page_with_plain_http(lan):
 
 def test_after_tls_was_added(lan):
     reader = Reader(lan)
-    for name in PLAIN_PAGE:
-        reader.follow(name)
+    open_a_server_for_its_own_host(reader)
     reader.follow("make-certificates", replacements=ONE_MEMBER)
     reader.follow("peer-tls", [1, 2, 3, 5, 6, 7, 8], ONE_MEMBER)  # step 4 is for three or more members
     reader.follow("client-tls", replacements=ONE_MEMBER)
@@ -182,12 +191,12 @@ def test_after_tls_was_added(lan):
 
 def test_a_server_for_one_host_is_complete_and_survives_the_loss_of_its_host(lan):
     reader = Reader(lan)
-    reader.follow("start-server")
-    reader.must(M1, re.search(r"If that is all you need, run `(.*?)`", reader.manual.pages["plain-server.md"])[1])
+    reader.follow("own-host")
     reader.must(M1, with_stand_ins("systemctl restart copse"))
     wait_for(lambda: reader.attempt(M1, "copse get --quorum /motd").stdout == "hello\n", "the server does not restart", pause_s=0.2)
-    for name in "set-password", "backup-timer-local", "backup-timer-local", "copy-backups":
-        reader.follow(name)  # the steps of the timer must work twice
+    assert "requires user authentication" in reader.must(M1, "curl -s http://127.0.0.1:2379/v2/keys/")
+    reader.follow("own-host", [4])  # the step of the timer must work twice
+    reader.follow("copy-backups")
     backups = lan.top / "backups"
     latest = (backups / "latest.jsonl").read_bytes()
     assert len(list(backups.glob("*.jsonl"))) >= 3 and b'"file":"/motd"' in latest and b'{"event":' not in latest
@@ -207,15 +216,6 @@ def test_a_shell_that_is_not_logged_in_replaces_no_settings(lan):
     reader.must(M1, "echo good >/etc/copse/backup.conf")
     assert "log in first" in reader.attempt(COMPUTER, reader.manual.steps("backup-timer")[1].blocks[0].command).stderr
     assert reader.must(M1, "cat /etc/copse/backup.conf") == "good\n"
-
-
-def test_a_fetched_password_replaces_none(lan):
-    reader = Reader(lan)
-    reader.must(M1, "echo old >root.password")
-    reader.must(COMPUTER, "echo new >root.password")
-    (step,) = reader.manual.steps("log-in-from-elsewhere")
-    reader.must(COMPUTER, "copse() { :; }\n" + with_stand_ins(step.blocks[0].command))
-    assert reader.must(COMPUTER, 'cat "$COPSE_PASSWORD_FILE"') == "new\n"
 
 
 def main():

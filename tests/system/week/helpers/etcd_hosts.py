@@ -10,7 +10,7 @@ MOVE, ANOTHER_BACKUP, GO_BACK = "move-from-etcd", "choose-another-backup", "go-b
 COPY_SETTINGS, CHECK_SETTINGS, STOP_ETCD, BACK_UP, RESTORE, START, STATUS = 2, 4, 6, 7, 8, 9, 10  # steps of the move
 CONDITIONS = BY_VARIABLES, BY_SCRIPT, BY_FILE, WITH_TLS, WITH_PATRONI, SEVERAL, SINGLE, AFTER_WRITES, PLAIN, WITH_TIMER = (
     "if etcd is configured by variables", "if a shell script reads those variables", "if etcd has a `--config-file`", "if etcd uses TLS",
-    "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with plain settings",
+    "if you use Patroni", "if there are several members", "if it is the only member", "if copse has taken writes", "with hand-written settings",
     "if you have one")
 COMPUTER = "your computer"
 # A warning about a setting, except that the variables of the move win over the cluster in a settings file.
