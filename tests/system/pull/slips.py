@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick address
-"""Commands that work, but not as the user has meant. People get a warning, but the name etcdctl and repeated jobs do not."""
+"""Commands that work, but not as the user has meant. People get a warning, under both names, but repeated jobs do not."""
 import os
 import sys
 
@@ -21,7 +21,7 @@ def warnings(m, *words, as_etcdctl=False, status=0):
 
 def check_that_only_people_are_warned(m, *words):
     assert m.ctl(*words).stderr == ""
-    assert warnings(m, *words, as_etcdctl=True) == ""
+    assert warnings(m, *words, as_etcdctl=True) == warnings(m, *words)
 
 
 def test_an_include_by_its_full_path():

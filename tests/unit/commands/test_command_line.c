@@ -1,3 +1,4 @@
+#include "base/voice.h"
 /* Reading the words of a command. */
 #include "commands/command_line.h"
 #include "commands/commands.h"
@@ -31,7 +32,9 @@ TEST(a_special_option_can_be_anywhere_in_its_table)
                                           .copse_only_option = defs[i].name};
         const struct ctl_command yields = {DEFS(defs), .takes = 2, .yielding_option = defs[i].name};
 
+        voice_set(VOICE_ETCD);
         check_becomes_value("etcdctl", &hides, i);
         check_becomes_value("etcdctl", &yields, i);
+        voice_set(VOICE_PLAIN);
     }
 }
