@@ -123,4 +123,4 @@ CLEANFILES += $(programs) tests/libtests.a
 dist_check_SCRIPTS = $(filter-out $(c_tests),$(call tests_with,quick slow address thread none))
 EXTRA_DIST += $(dist_check_SCRIPTS) \
 	$(filter-out tests/released/%,$(call in_tree,$(foreach end,[ch] py sh json jsonl dict,$(test_folders:=*.$(end))))) \
-	tests/fuzz/corpus tests/system/admin/etcd tests/system/upgrade/released
+	tests/fuzz/corpus tests/system/admin/etcd tests/system/pull/released tests/system/upgrade/released

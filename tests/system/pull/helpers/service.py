@@ -7,6 +7,7 @@ HEALTH = "echo >>probes; echo probed; ! test -e sick && ! grep -qs bad loaded"
 SERVICE = "--reload", "cp dest loaded && cat dest >>reloads", "--health", HEALTH
 SHORT = "--bake", "0"
 LONG = "--bake", "1h"
+LIVE = "--live", "pool=/pool", "--render", "tr -d ' \n\"{}'; echo"
 WENT_BACK = "health command exited with status 1; went back"
 REFUSED = WENT_BACK + ", and refuses"
 
