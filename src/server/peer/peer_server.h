@@ -16,6 +16,7 @@ struct inbound {
     _Atomic uint64_t twin_id, twin_ms; /* the last member that was seen to run twice, and when */
     struct inbound_member {
         _Atomic uint64_t id, bytes, refused_founding_id;
+        _Atomic uint64_t too_old_ms; /* when its stream was last refused for its version, or 0 */
     } from[LIMIT_MEMBERS];
 };
 
