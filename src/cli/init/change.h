@@ -2,8 +2,7 @@
  *
  * The files and the printed steps both follow from the two lists. A member that only `before` has
  * is removed, and one whose address differs has moved. The members that join without data are at
- * the end of `after`, in the order in which they join, because before 1.7.0 the settings of each
- * must list exactly the members that the cluster has at that moment. */
+ * the end of `after`, in the order in which they join. */
 #pragma once
 
 #include "cli/init/member_list.h"

@@ -100,7 +100,7 @@ class Site:
         return new
 
     def wait_until_up(self, options=""):
-        """Also waits for the end of the problems that --wait tolerates. The client may be of an older version."""
+        """Also waits for the end of the problems that --wait tolerates."""
         def all_are_up():
             done = attempt("copse %s status" % options)
             return has_worked(done) and done.stdout.startswith("{0} of {0} ".format(len(self.members)))

@@ -96,7 +96,7 @@ def test_what_patch_refuses():
             assert code is None or response.json["errorCode"] == code, (path, form, response.body)
             if status == 405:
                 assert (response.headers["Allow"], response.body) == ("HEAD,GET,PUT,POST,DELETE", b"Method Not Allowed\n"), response.headers.items()
-        for method in "GET", "PUT", "POST", "DELETE":  # an old client would store an empty value
+        for method in "GET", "PUT", "POST", "DELETE":  # it must not store an empty value
             assert client.ask(method, "/n?incr=1", b"")[0] == 400, method
         assert client.ask("GET", "/n?raw").body == b"1"
 

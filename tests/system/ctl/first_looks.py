@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # suites: address
 """Commands that a new user types, most of them mistakes. Each runs under the name copse, and under etcdctl or etcd.
-Both must exit as release 1.7.0 did, and copse must use none of Go's phrases.
+Both must exit with the status of their row, and copse must use none of Go's phrases.
 
   first_looks.py --compare PROGRAM
 
@@ -143,7 +143,7 @@ def test_no_server():
     check_all([
         Row("get /a", 2, outage, "Error:  client: etcd cluster is unavailable or misconfigured; error #0: ..." + DIAL),
         Row("member list", 2, outage, DIAL),
-        Row("status", 2, REFUSED + "...\nIs the server running?", DIAL),
+        Row("status", 2, REFUSED + "...\nIs the server running?", REFUSED),
         Row("cluster-health", 4, "cluster may be unhealthy: failed to list members\n" + outage, "failed to list members"),
         Row("get", 2, outage + "..." + COUNT + "get [options] KEY\n", DIAL),
         Row("pull /app out", 2, "out: the cluster is unavailable: ..." + REFUSED, DIAL),
@@ -179,7 +179,7 @@ def test_options_arguments_and_keys():
             Row("ls --recursiv", 1, "unknown option --recursiv; did you mean --recursive?"),
             Row("ls -X", 1, "unknown option -X\n"),
             Row("ls -R", 1, "unknown option -R; `-r`"),
-            Row("rm -rf /d", 0, "", "not defined: -rf", 1),  # 1.7.0 knew neither of these two
+            Row("rm -rf /d", 0, "", "not defined: -rf", 1),
             Row("rm -f /gone", 0, "", "not defined: -f", 1),
             Row("--endpoint-s x get /a", 1, "unknown option --endpoint-s; did you mean --endpoints?\n`copse help options` lists"),
             Row("set /a 1 --ttl", 1, "Error:  --ttl needs a value", 'invalid value "/a" for flag -ttl'),

@@ -567,7 +567,7 @@ def origins(site):
 FORCED_ROWS = {"nginx_forced", "nginx_forced_and_proxy"}
 # The rows that a column leaves out. Where only the gateway's settings can help, doc/security.md says so.
 LEFT_OUT = {"get": {"nginx_storing", *FORCED_ROWS},  # some users cache plain reads on purpose
-            "history": FORCED_ROWS,  # older servers refuse a random parameter
+            "history": FORCED_ROWS,  # these requests have no random parameter
             "rollout_change": FORCED_ROWS,
             "alive": {"nginx_forced_and_proxy"}}  # no fault, because it asks whether the proxy lives
 

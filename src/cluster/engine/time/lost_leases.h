@@ -1,6 +1,6 @@
 /* A lease is lost when a plain write deletes or replaces its key. Applying that write leaves the
- * bound keys, and must go on doing so, since members of older versions apply it too. So the leader
- * ends such a lease with an entry of its own, which all versions know. Engine thread only. */
+ * bound keys, and must go on doing so, since a stored log must give the same tree again. So the
+ * leader ends such a lease with an entry of its own. Engine thread only. */
 #pragma once
 
 #include "cluster/state/state_machine.h"

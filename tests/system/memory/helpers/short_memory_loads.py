@@ -216,7 +216,7 @@ def hang_ups(has_proxy):
         crowd = [site.connect(site.member).ask(put("/crowd/%d" % (n % 4), 200 * KB, "binary")) for n in range(30)]
         keys = ["/gone/%d" % n for n in range(20)]
         results = await site.at_once(crowd + [give_up(site, key, 0.3 + 0.03 * n) for n, key in enumerate(keys)])
-        # Older writes may still wait. This one queues after them, but 1.6.0 has no queue, and lets each pause for up to a second.
+        # Older writes may still wait. This one queues after them, and each may pause for up to a second.
         await asyncio.gather(site.prepare([put("/crowd/0", 200 * KB)]), asyncio.sleep(1))
         site.settle()
         site.replaced = sum(is_acknowledged and site.member.get(key) != "x" for key, is_acknowledged in zip(keys, results[len(crowd):]))

@@ -24,7 +24,7 @@ ATTEMPT_S = 13  # of a broken machine: 10 s to start, and three failures
 MEMBER_IS_AWAY = r"warn peer\.(down|unreachable) "
 ELECTION_REMEDIES = "Wait for the election", "Other members have one", "If members have just changed, ask again. Otherwise check"
 WATCH_SHOWS = r"\[create\] |\{"
-BROKEN_SAYS = r"dest: (health|reload) (command exited with status|ended with) 1"  # the second is from releases up to 1.5.0
+BROKEN_SAYS = r"dest: (health|reload) command exited with status 1"
 
 
 class OrdinaryDay(OperatedCluster):

@@ -90,7 +90,7 @@ static void check_same_bytes(struct frame *f, struct frame_refused as)
     buf_fini(&want);
 }
 
-/* 1.3.0 and older close a stream with a type that they do not know. */
+/* The last release reads these bytes, so they must not change. */
 TEST(founding_and_lineage_travel_as_refusals)
 {
     const uint64_t numbers[] = {1, UINT64_MAX, 3};

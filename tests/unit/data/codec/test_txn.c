@@ -106,7 +106,7 @@ static enum command_kind kind_after_round_trip(const struct txn *t)
     return kind;
 }
 
-TEST(large_only_if_older_programs_would_refuse_it)
+TEST(large_only_if_the_small_form_cannot_hold_it)
 {
     struct txn t = {0};
     unsigned at;

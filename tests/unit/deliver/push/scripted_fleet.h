@@ -26,7 +26,7 @@ enum script {
     FAILS,
     FAILS_AFTER_PASSING,
     IS_SAME,
-    DECLINES, /* as a pull of 1.0.0 that is unhealthy */
+    DECLINES, /* it reports the step `unhealthy` */
     IS_SILENT,
     BEGINS_LATE,   /* just before the request that would replace it */
     HANGS,         /* after `trying`, with heartbeats */
