@@ -100,7 +100,8 @@ static void judge(struct lineage_guard *g, struct known_peer *peer, const struct
 }
 
 /* A stored member table may have the URLs of a member that published them as soon as it knew a
- * leader's term. If it was stopped just then, it has lost nothing, and a leader may fill its log. */
+ * leader's term. If it was stopped just then, it has lost nothing, and a leader may fill its log.
+ */
 static bool has_lost_data(const struct lineage_guard *g, const struct frame_lineage *told)
 {
     return told->has_your_urls && lineage_last_term(&g->own) <= FOUNDING_TERM &&
