@@ -131,6 +131,37 @@ def test_warns_if_the_state_cannot_give_the_group():
             assert ("add this user to that group" in text) == ((m.dest / "b").stat().st_gid != group) == (group == 9), text
 
 
+def test_a_user_outside_the_group_keeps_the_setgid_bit():
+    needs_other_user_who_reads_all()
+    for how in (), ("--in-place",):
+        with Machine() as m:
+            os.chown(m.home, 7, 9)
+            m.home.chmod(0o2750)
+            options = *how, "--mode", "660", "/web", "dest"
+            for name in "ab":
+                m.store({"changed": name, name: {"d": {name: "1"}}})
+                pull_as_other_user(m, "--check", "false", *options, status=6)
+                assert "Warning" not in pull_as_other_user(m, *options)
+            m.store({"changed": "bad"})
+            pull_as_other_user(m, "--check", "false", *options, status=6)
+            text = pull_as_other_user(m, *how, "--mode", "440", "/web", "dest", status=1)
+            assert "cannot keep the set-group-ID bit with mode 550, because this user is not in the group 9" in text
+            assert {path.stat()[0:6:5] for path in (m.dest, *m.dest.rglob("*"))} == {(0o42770, 9), (0o100660, 9)}
+            assert content(m.dest / "changed") == b"b"
+
+
+def test_warns_if_a_volume_gives_a_foreign_group():
+    needs_other_user_who_reads_all()
+    for group in 8, 9:
+        with Machine() as m:
+            os.chown(m.home, 7, 7)
+            m.dest.mkdir()
+            os.chown(m.dest, 0, group)
+            m.dest.chmod(0o2777)
+            m.store({"a": "1"})
+            assert ("add this user to that group" in pull_as_other_user(m, "/web", "dest")) == (group == 9)
+
+
 if __name__ == "__main__":
     os.umask(0o022)
     sys.exit(run(jobs=4))
