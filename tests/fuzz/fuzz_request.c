@@ -41,7 +41,10 @@ static void check_reply(const struct api_reply *r)
     }
     /* a redirect ends: its place is clean; that of an account may have too many names */
     if (r->location.len > 0) {
-        struct api_request again = {.method = V2_M_OTHER, .target = buf_as_span(&r->location)};
+        struct span target = buf_as_span(&r->location);
+        if (span_eq(target, SPAN("ui/"))) /* the only relative one, which comes from /ui */
+            target = SPAN("/ui/");
+        struct api_request again = {.method = V2_M_OTHER, .target = target};
         struct api none = {.engine = NULL};
         struct api_result out;
         api_handle(&none, 0, &again, &out);
