@@ -64,6 +64,7 @@ JOBS = [
     Job("export-large", "export /large", "large | copse set /large/a", troubles="memory"),
     Job("watch", "watch --after-index 1 /app/long"),
     Job("set", "set /app/a", "seq 9000 >value", keys, stdin="value"),
+    Job("edit", "edit /app/a", "", keys, variables={"VISUAL": "sed -i s/old/new/"}),
     Job("rm", "rm /app/a", "", keys, troubles="malloc"),
     Job("import", "import --delete saved", "copse export /app | sed 's/old a/a new and rather longer value/' >saved", keys,
         troubles=ALL),
