@@ -10,6 +10,7 @@ struct pull_settings {
     const char *report, *health; /* or NULL */
     const char *template;        /* for the report, with {host} left in; or NULL */
     struct buf lock, holder;     /* its clean key and its value, with a NUL; empty without --lock */
+    struct buf source;           /* for `delivery` */
     struct buf at;               /* as the server takes it; empty: now */
     bool prints, reports_output;
     struct machine_rules rules;

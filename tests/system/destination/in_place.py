@@ -150,6 +150,21 @@ def test_a_user_outside_the_group_keeps_the_setgid_bit():
             assert content(m.dest / "changed") == b"b"
 
 
+def test_a_shared_directory_gives_its_group():
+    needs_other_user_who_reads_all()
+    for group, where, has_group in (8, (), True), (9, ("--state-dir", "dest"), True), (9, (), False):
+        with Machine() as m:
+            os.chown(m.home, 7, 7)
+            m.dest.mkdir()
+            os.chown(m.dest, 7, group)
+            m.dest.chmod(0o2750)
+            for name in "ab":
+                m.store({name: "1", "d": {name: "2"}})
+                text = pull_as_other_user(m, "--shared", "--mode", "640", *where, "/web", "dest")
+                assert ("add this user to that group" in text) != has_group
+            assert {(m.dest / name).stat().st_gid for name in ("b", "d/b")} == {group if has_group else 7} and m.dest.stat().st_mode == 0o42750
+
+
 def test_warns_if_a_volume_gives_a_foreign_group():
     needs_other_user_who_reads_all()
     for group in 8, 9:

@@ -76,6 +76,7 @@ JOBS = [
     Job("pull-file", PULL_FILE, f"copse {PULL_FILE}; chmod 600 out; change", DELIVERED, acl="out", in_steps=True),
     Job("pull-tree", PULL_TREE, f"copse {PULL_TREE}; chmod 600 out/a; change", DELIVERED, in_steps=True),
     Job("pull-in-place", PULL_IN_PLACE, f"copse {PULL_IN_PLACE}; change", DELIVERED, in_steps=True),
+    Job("pull-shared", "pull --shared /app out", "copse pull --shared /app out; echo theirs >out/theirs; change", DELIVERED, in_steps=True),
     Job("pull-first", "pull --state-dir state /app/sub out", "", DELIVERED),
     Job("pull-json", "pull --format json /app/sub out", "", DELIVERED, troubles="malloc"),
     Job("pull-large", "pull /large out", "large | copse set /large", DELIVERED, troubles="memory"),
