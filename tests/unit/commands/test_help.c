@@ -83,6 +83,15 @@ TEST(of_group)
     buf_fini(&text);
 }
 
+static size_t count_words(const char *words)
+{
+    size_t count = words != NULL;
+
+    for (; words != NULL && *words != '\0'; words++)
+        count += *words == ' ';
+    return count;
+}
+
 /* Every row can run and says what it is for; no option is named twice, and the special ones exist.
  */
 static void check_rows(const struct ctl_command *group)
@@ -99,8 +108,8 @@ static void check_rows(const struct ctl_command *group)
                 ck_assert_str_ne(c->defs[a].name, c->defs[b].name);
         }
         ck_assert_uint_eq(commands_own_options(c, true, c->yielding_option, defs),
-                          c->defs_count - (c->copse_only_option != NULL) -
-                              (c->yielding_option != NULL));
+                          c->defs_count - count_words(c->copse_only_option) -
+                              count_words(c->yielding_option));
         if (c->subs != NULL)
             check_rows(c);
     }
