@@ -13,8 +13,8 @@ struct member_list_conf {
     struct calls *calls;
     const struct peer_trust *trust; /* of peer URLs */
     const char *data_dir;
-    /* The peer URLs that the user has named; member_list_new copies them. They are asked while the
-     * cluster is gone. If there are any, a new cluster counts only if one of them leads there. */
+    /* The peer URLs that the user has named; member_list_new copies them. They are asked after a
+     * round without an answer of our cluster. If there are any, a new cluster counts only if one of them leads there. */
     const struct span *named_urls;
     unsigned n_named_urls;
     /* The first round is over. */

@@ -826,6 +826,19 @@ def test_a_proxy_looks_on():
         assert len(registered(url)) == 1 and g.all[0].get("/a") == "1"
 
 
+def test_named_urls_are_asked_if_the_saved_ones_fail():
+    """Only the named URL of our own cluster counts. The saved one is dead, or leads to another cluster."""
+    with Member() as m, Member("--initial-cluster-token", "stranger") as stranger, Proxy(of=[m]) as p:
+        saved = pathlib.Path(p.data, "proxy/cluster")
+        p.knows([m])
+        for wrong in "http://127.0.0.1:%d" % refusing_port(), stranger.peer:
+            assert p.stop() == 0
+            saved.write_text(saved.read_text(encoding="ascii").replace(m.peer, wrong), encoding="ascii")
+            p.launch(None, "--initial-cluster", "stranger=%s,default=%s" % (stranger.peer, m.peer)).serves()
+            p.knows([m])
+            wait_for(lambda: m.peer in saved.read_text(encoding="ascii"), "the right URL is not saved")
+
+
 def test_the_directory_decides():
     with Cluster(1) as g:
         g.start()
