@@ -13,6 +13,7 @@ struct exchange {
     struct buf body;
     size_t reserved_bytes;
     bool crowded_out;   /* there was no room for it */
+    bool found_none;    /* all endpoints were left out when it came */
     uint64_t hung_up_s; /* when the client sent its end; 0: not yet */
 
     /* The call. While there are endpoints, the worker does not end. */

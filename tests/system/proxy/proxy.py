@@ -137,6 +137,22 @@ def test_a_write_is_sent_once():
                 assert p.stop() == 0
 
 
+def test_the_last_endpoint_is_asked_although_it_is_left_out():
+    """Unless another cluster has answered there. That one must get no request while it is left out."""
+    responses = [b""]
+    with fronted(lambda connection, _: connection.sendall(responses[-1])) as (p, fake):
+        assert p.ask("GET", "/v2/keys/a").status == 502
+        p.knows([])
+        responses.append(b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 2\r\n\r\nok")
+        assert p.ask("PUT", "/v2/keys/a", "value=1") == (200, b"ok")
+        responses.append(responses[-1].replace(b"\r\n", b"\r\nX-Etcd-Cluster-Id: bad\r\n", 1))
+
+        def spares_the_stranger():
+            before = len(fake.got)
+            return p.ask("PUT", "/v2/keys/a", "value=1").status == 503 and len(fake.got) == before
+        wait_for(spares_the_stranger, "each request goes to the other cluster")
+
+
 def test_a_bad_request_does_not_count_against_a_member():
     def drops_bad_requests(connection, request):
         if b"/bad" not in request:
