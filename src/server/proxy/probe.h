@@ -14,7 +14,7 @@
  * Every follower is sick while the cluster replaces a frozen leader, and that leader may be the
  * next endpoint. So if the first endpoint is sick, the others are probed in turn, and requests move
  * only to one that is well. A silent one ends that search, because the first endpoint may have
- * recovered meanwhile. It is left out, so the next search gets past it.
+ * recovered meanwhile. The next search continues after it, so every endpoint gets its turn.
  *
  * One member is asked at a time. Only the worker's thread may use this. */
 #pragma once
@@ -30,7 +30,6 @@ struct probe {
     /* private */
     struct httpd_event timer;
     enum { PROBE_FOR_REQUEST, PROBE_ROUTINE, PROBE_SEARCH } purpose;
-    struct endpoints_walk search;
     uint64_t begun_ns;
     struct call call;
     struct endpoints *endpoints; /* a reference; NULL while no member is asked */

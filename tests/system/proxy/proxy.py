@@ -353,6 +353,12 @@ def test_a_sick_member_is_not_left_for_a_frozen_one():
         wait_for(lambda: order_of(p)[0] == third.url, "the proxy does not get past the frozen member")
 
 
+def test_the_search_gets_past_two_silent_urls():
+    with waiting_at("sick", "silent", "silent", "well", requests=()) as (p, fakes, _):
+        wait_for(lambda: order_of(p)[0] == fakes[3].url, "the last endpoint gets no turn")
+        assert [len(fake.got) for fake in fakes[1:3]] == [1, 1]
+
+
 def test_a_sick_member_is_left_for_the_next_that_is_well():
     for states, chosen in (("well", "well"), 1), (("sick", "well"), 2), (("closing", "well"), 2), (("sick", "closing"), 0):
         with waiting_at("sick", *states) as (p, fakes, _):
