@@ -4,6 +4,7 @@
 #include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/memory/memory_advice.h"
+#include "base/proto/limits.h"
 #include "base/proto/url.h"
 #include "data/codec/render.h"
 
@@ -156,7 +157,7 @@ bool api_watch_head(const struct watch_head *w, const struct watch_spec *spec,
         if (spec->follows)
             out->type = spec->framed ? API_TYPE_EVENTS : API_TYPE_NDJSON;
         if (spec->has_pulse)
-            buf_printf(&out->headers, "X-Copse-Pulse: %d\r\n", WATCH_PULSE_S);
+            buf_printf(&out->headers, "X-Copse-Pulse: %d\r\n", LIMIT_WATCH_PULSE_S);
         return true;
     }
     if (w->code == V2_EVENT_INDEX_CLEARED)

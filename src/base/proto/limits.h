@@ -45,6 +45,8 @@
 /* Seconds without a line after which /v2/watch says up to which index its client knows everything.
  */
 #define LIMIT_WATCH_SILENT_S 15
+/* The same with `pulse`. A client that has heard nothing for longer turns to another member. */
+#define LIMIT_WATCH_PULSE_S 4
 /* A classic watch outlasts an outage, but a member without a leader breaks it off after each so
  * many seconds: it may be cut off from a cluster that is well. */
 #define LIMIT_WATCH_LEADERLESS_S 300
