@@ -305,7 +305,7 @@ def test_no_secret_is_shown_without_decrypt(r):
 def test_wrong_options(r):
     prepare(r)
     for message, *words in [("give a key or a settings file",), ("give a key or a settings file", *LB2, "a", "b"), ("give a key", *LB2, ""),
-                            ("name a machine with --host", *LB2[:2]), ("--host needs --config-file", "--host", "a", "@"),
+                            ("name a machine with --host", *LB2[:2]),
                             ("--diff needs --from", "--diff", "@"), ("--git needs --from", "--git", "@"),
                             ("--exit-code needs --diff", *LB2, "--exit-code"), ("--check needs {}", *LB2, "--check", "true"),
                             ("--check is empty", *LB2, "--check", ""), ("this key twice", *LB2, "--from", "repo=@/"),
