@@ -18,7 +18,8 @@ from system.health.helpers.sick_site import STATUS_SERVER_EXITED, WAYS
 
 ROWS = {"%s_%s" % (role, way): (way, role) for way in WAYS for role in ("follower", "leader")}
 USUAL_ROWS = ["follower_disk_full", "follower_disk_long_full", "follower_disk_hung", "follower_cut_off", "follower_cannot_call",
-              "follower_slow_link", "follower_frozen", "leader_disk_full", "leader_cut_off"]
+              "follower_slow_link", "follower_frozen", "follower_paused", "follower_cut_off_silent_urls",
+              "leader_disk_full", "leader_cut_off"]
 
 # The cells that are not met: patterns for the row and the cell, and the reason.
 NOT_MET = [
@@ -26,7 +27,7 @@ NOT_MET = [
      "They read without a quorum, and the member is not stalled or has no leader, so it does not turn them away."),
     (".*_(cut_off|cannot_call|cannot_be_called)", "(etcdctl-5s|python-etcd) writes|patient patroni",
      "The member waits 7 s for a leader, as etcd does. They give up before that, or stay after its error."),
-    (".*_(disk_hung|cannot_call|cannot_be_called|slow_link|frozen)", "(etcdctl|python-etcd) writes once",
+    (".*_(disk_hung|cannot_call|cannot_be_called|slow_link|frozen|paused)", "(etcdctl|python-etcd) writes once",
      "They repeat a write that has got no response, though the member may have forwarded it."),
     (".*_(cannot_call|disk_hung)", "lock-by-proxy",
      "The member answers the proxy's probes, and notices that it is sick too late for a lock with the default TTL."),

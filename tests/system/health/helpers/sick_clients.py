@@ -19,6 +19,7 @@ from lib.client import Client
 from lib.harness import wait_for
 from lib.loop import Loop, looping
 from lib.member import environment
+from system.health.helpers.sick_site import DELETED_KEYS
 
 # In seconds after the fault, or after the member has noticed it: see SlowFollowerClients.
 SETTLED_S = 30  # new requests must succeed from here on
@@ -67,7 +68,6 @@ class Clients:
     """A sound member writes the time to /clock and CLOCK_LEADER every second, so a reader can tell how old its value is."""
 
     def __init__(self, site, way, responds):
-        """Commands get a second address only if the sick member no longer RESPONDS."""
         self.site, self.cells, self.threads = site, {}, []
         self.fault_at, self.is_over = float("inf"), threading.Event()
         self.clock = time.monotonic()
@@ -75,7 +75,11 @@ class Clients:
         site.witness.insist("/clock", str(self.clock))
         site.sick.has("/clock", str(self.clock))
         site.enter_context(looping([Loop(self.tick)]))
+        self.add_clients(way, responds)
 
+    def add_clients(self, way, responds):
+        """Commands get a second address only if the sick member no longer RESPONDS."""
+        site = self.site
         everyone = ["--endpoints", ",".join(site.urls)]
         copse = [os.environ["COPSE"], *(["--endpoints", site.sick.url] if responds else everyone)]
         self.add_requests("copse set", lambda: output_of(*copse, "set", "/set", "1"))
@@ -99,7 +103,8 @@ class Clients:
             self.add_lease("register", [*copse, "register", "/register", "up"])
             file = site.top / "pulled"
             self.add_watch("pull", [*copse, "pull", "--watch", "/clock", file], lambda _: file.read_text() if file.exists() else "")
-            self.add_status(copse, way.cause)
+            if way.cause:
+                self.add_status(copse, way.cause)
         # It matters whether the member already knows that it is sick when Patroni comes.
         proxies = {delay_s: site.proxy() for delay_s in (1, 9)}
         hosts = [url.removeprefix("http://") for url in site.urls]
@@ -285,6 +290,39 @@ class Clients:
             time.sleep(OBSERVED_S)
             self.is_over.set()
             return dict(zip(self.cells, pool.map(failure_of, self.cells.values())))
+
+
+class PauseClients(Clients):
+    """A watcher must also show each deletion that was made during the pause."""
+
+    def add_clients(self, way, responds):
+        super().add_clients(way, responds)
+        copse = [os.environ["COPSE"], "--endpoints", self.site.sick.url]
+        for key in DELETED_KEYS:
+            self.site.witness.insist(key, "1")
+        self.add_deletions("watch", [*copse, "watch", "--forever", "--recursive", "/deleted"], "[delete] %s\n")
+        self.add_deletions("exec-watch", [*copse, "exec-watch", "--recursive", "/deleted", "--", "sh", "-c",
+                                          'echo "$ETCD_WATCH_ACTION $ETCD_WATCH_KEY"'], "delete %s\n")
+
+    def add_deletions(self, name, words, line):
+        def has_begun(watch):
+            self.site.witness.insist("/deleted/begun", "1")
+            return " /deleted/begun\n" in watch.text()
+        watch = self.start_at_sick_member(words, "deleted", has_begun)
+
+        def check():
+            missed = [key for key in DELETED_KEYS if line % key not in watch.text()]
+            assert not missed, "it has missed %d of %d deletions" % (len(missed), len(DELETED_KEYS))
+        self.cells[name + " shows deletions"] = check
+
+
+class ProxyClients(Clients):
+    """Only the proxy is given the members' URLs. Its reader has a proxy of its own, which no failed write leads away."""
+
+    def add_clients(self, way, responds):
+        reader = Client(self.site.proxy())
+        self.add_reader("proxy only reads", lambda: reader.read("/v2/keys/clock", timeout=GIVE_UP_S)["node"]["value"])
+        self.add_curl("proxy", self.site.proxy())
 
 
 class SlowFollowerClients(Clients):

@@ -8,10 +8,10 @@ import sys
 from lib import threads
 from lib.client import Client
 from lib.harness import Skipped, wait_for
-from system.health.helpers.sick_site import STATUS_SERVER_EXITED, WAYS, Site, frozen, slow_link
+from system.health.helpers.sick_site import STATUS_SERVER_EXITED, WAYS, Site, frozen, paused, slow_link
 
 try:
-    from system.health.helpers.sick_clients import Clients, SlowFollowerClients, failure_of
+    from system.health.helpers.sick_clients import Clients, PauseClients, ProxyClients, SlowFollowerClients, failure_of
 except ModuleNotFoundError as missing:
     if missing.name not in ("etcd", "patroni"):
         raise
@@ -27,14 +27,21 @@ def check_recovery(site):
              member.try_ask("GET", "/health" if site.is_etcd else "/readyz", timeout=5).status == 200, "it does not serve", RECOVERY_S, 0.5)
 
 
+def kind_of_clients(site, way, role):
+    if site.silent_urls:
+        return ProxyClients
+    if way.fault is paused:
+        return PauseClients
+    return SlowFollowerClients if way.fault is slow_link and role == "follower" else Clients
+
+
 def run_row(site, way, role):
     with site:
         site.start()
         if way.prepare:
             way.prepare(site)
         site.choose(role)
-        kind = SlowFollowerClients if way.fault is slow_link and role == "follower" else Clients
-        clients = kind(site, way, responds=way.fault is not frozen)
+        clients = kind_of_clients(site, way, role)(site, way, responds=way.fault is not frozen)
         assert (site.cluster.leader() is site.sick) == (role == "leader"), "an election came before the fault"
         cells = clients.observe(way.fault(site))
         if not way.is_final:

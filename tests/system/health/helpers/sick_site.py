@@ -5,6 +5,7 @@ import os
 import pathlib
 import shutil
 import signal
+import socket
 import time
 
 from lib.background import Background
@@ -19,6 +20,8 @@ from system.disk.helpers.applied_note import write_and_note
 from system.disk.helpers.small_disk import Filler
 
 STATUS_SERVER_EXITED = 3  # of sick_row.py
+PAUSE_S, WRITES_PER_S = 10, 270  # the event history then covers less than half of the pause
+DELETED_KEYS = ["/deleted/%d" % second for second in range(PAUSE_S)]
 
 HAPROXY = """global
     maxconn 100
@@ -40,6 +43,7 @@ class Site(Lan):
         super().__init__()
         self.is_etcd = is_etcd
         self.exits = []  # a sentence for each server that has exited unasked
+        self.silent_urls = []  # that members advertise
 
     def start(self):
         self.connect()
@@ -71,13 +75,20 @@ class Site(Lan):
         self.witness = Client(self.urls[1])
         wait_for(lambda: all(entry["clientURLs"] for m in self.cluster.all for entry in m.members()), "a member is not published")
 
+    def is_at_sick_member(self, proxy):
+        """If there are silent URLs, two of them must follow that member in the proxy's list."""
+        if not self.silent_urls:
+            return proxy.own_id() == self.sick.own_id()
+        first, *rest = wait_for(lambda: proxy.read("/v2/config/local/proxy")["endpoints"], "the proxy knows no member")
+        return first == self.sick.url and set(rest[:2]) <= set(self.silent_urls)
+
     def proxy(self):
         """The URL of a new proxy that uses the sick member. A proxy draws its member when it starts."""
         while True:
             with contextlib.ExitStack() as stack:
                 proxy = stack.enter_context((EtcdProxy if self.is_etcd else Proxy)(of=self.cluster.all))
                 stack.callback(self.note_exit, proxy)
-                if proxy.own_id() == self.sick.own_id():
+                if self.is_at_sick_member(proxy):
                     self.push(stack.pop_all())
                     return proxy.url
 
@@ -218,8 +229,34 @@ def frozen(site):
     site.sick.signal(signal.SIGCONT)
 
 
-# `cause` is a pattern for what `copse status` says of the member. `prepare` runs before any client. Only an operator can end a fault
-# that `is_final`.
+@contextlib.contextmanager
+def paused(site):
+    """Each second, the others take a deletion and many writes. The member is back when the `with` begins."""
+    with frozen(site), Client(site.witness.url, keep=True) as writer:
+        for key in DELETED_KEYS:
+            end = time.monotonic() + 1
+            wait_for(lambda key=key: site.witness.try_ask("DELETE", "/v2/keys" + key, timeout=3).status in (200, 404), "no deletion")
+            for _ in range(WRITES_PER_S):
+                if time.monotonic() < end:
+                    writer.try_ask("PUT", "/v2/keys/ballast", "value=1", timeout=3)
+            time.sleep(max(end - time.monotonic(), 0))
+    yield
+
+
+def advertise_silent_urls(site):
+    """Gives each member a second client URL. A port whose queue of connections is full drops further ones, as a firewall does."""
+    for m in site.cluster.all:
+        address = site.enter_context(socket.create_server(("127.0.0.1", 0), backlog=0)).getsockname()
+        site.enter_context(socket.create_connection(address))
+        site.silent_urls.append("http://%s:%d" % address)
+        site.end(m)
+        m.flags += ["--advertise-client-urls", m.url + "," + site.silent_urls[-1]]
+    site.cluster.start()
+    wait_for(lambda: all(len(entry["clientURLs"]) == 2 for m in site.cluster.all for entry in m.members()), "a URL is not published")
+
+
+# `cause` is a pattern for what `copse status` says of the member, if it stays sick.
+# `prepare` runs before any client. Only an operator can end a fault that `is_final`.
 Way = collections.namedtuple("Way", "fault cause prepare is_final", defaults=(None, False))
 NETWORK = "reach|not heard|no leader"
 WAYS = {
@@ -235,4 +272,6 @@ WAYS = {
     "restarted_cut_off": Way(restarted_while_cut_off, NETWORK),
     "slow_link": Way(slow_link, "behind|late|" + NETWORK),
     "frozen": Way(frozen, "unreachable"),
+    "paused": Way(paused, None),
+    "cut_off_silent_urls": Way(bad_link, NETWORK, advertise_silent_urls),
 }
