@@ -46,6 +46,30 @@ def test_a_key_returns_while_the_leader_is_lost():
             is_live(page)
 
 
+def test_a_deletion_is_undone_after_the_leader_is_lost():
+    """The page is first that of a follower, and then that of the lost leader, which misses the undo."""
+    with Cluster(3) as group:
+        group.start()
+        follower_of(group).insist("/app/db/host", "db1")
+        group.leader().ctl("history", "--keep", "1d", "/app")
+        for is_own in False, True:
+            leader, follower = group.leader(), follower_of(group)
+            with Tab(leader if is_own else follower, "#/app/db/host", expected=OUTAGE) as page:
+                shows(page, "db1")
+                follower.ctl("rm", "-r", "/app/db")
+                page.wait_text("There is no such key.")
+                leader.kill()
+                follower.insist("/elected", "1")
+                follower.ctl("rollback", "/app")
+                if is_own:
+                    page.wait_text("No response from this server.")
+                else:
+                    shows(page, "db1")
+                group.start(leader)
+                shows(page, "db1")
+                is_live(page)
+
+
 def fill_anew(server, name):
     """Writes more changes than a page has seen of the data before, so that the page's index exists here too."""
     for key, value in ("/app/same", name), ("/app/" + name, "1"), ("/%s/k" % name, "1"):
@@ -56,8 +80,8 @@ def fill_anew(server, name):
         server.insist("/count", str(n))
 
 
-def check_other_data(server, replace_data):
-    """The page gets no response until the new data is complete."""
+def check_other_data(server, replace_data, lost=()):
+    """The page gets no response until the new data is complete, and the members in LOST are killed."""
     fill_anew(server, "old")
     with Tab(server, "#/many/old", expected=OUTAGE) as page:
         for key, value in ("/many/old", "1"), ("/app/same", "old"):
@@ -67,10 +91,15 @@ def check_other_data(server, replace_data):
         page.run("window.realFetch = fetch; window.fetch = () => Promise.reject(new TypeError('Failed to fetch'))")
         replace_data()
         fill_anew(server, "new")
+        for m in lost:
+            m.kill()
         page.wait_text("No response from this server.")
         page.run("window.fetch = realFetch")
         shows(page, "new")
-        is_live(page)
+        if lost:
+            page.wait_text("The cluster has no leader.")
+        else:
+            is_live(page)
         assert page.run("import('./tree.js').then(({find}) => ['/old', '/app/old', '/many/old', '/new', '/app/new'].filter(find))") == [
             "/new", "/app/new"]
 
@@ -82,9 +111,11 @@ def test_no_old_key_stays_when_a_cluster_returns_with_other_data():
             shutil.rmtree(m.data)
         group.start()
 
-    with Cluster(3) as group:
-        group.start()
-        check_other_data(follower_of(group), replace_data)
+    for has_leader in True, False:
+        with Cluster(3) as group:
+            group.start()
+            own = follower_of(group)
+            check_other_data(own, replace_data, [] if has_leader else [m for m in group.all if m is not own])
 
 
 def test_no_old_key_stays_when_a_server_returns_with_other_data():
@@ -163,6 +194,22 @@ def test_a_login_ends_while_the_leader_is_lost():
             log_in(page, "newpw", ENDED)
             shows(page, "hunter2")
             page.wait("document.getElementById('bar').textContent.startsWith('The cluster has no leader.')")
+
+
+def test_a_login_ends_while_its_own_member_is_lost():
+    with Cluster(3) as group:
+        group.start()
+        leader, follower = group.leader(), follower_of(group)
+        leader.insist("/app/k", "hunter2")
+        leader.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(leader, "#/app/k", expected=OUTAGE) as page:
+            log_in(page, "annpw")
+            shows(page, "hunter2")
+            leader.kill()
+            page.wait_text("No response from this server.")
+            change_password(follower)
+            leader.launch(group.initial())
+            cancel_ended_login(page)
 
 
 def test_an_ended_login_shows_the_bar_and_no_values():
