@@ -3,6 +3,7 @@
 """leases.py [TEST...] - the web page marks the keys that a program holds, and ends no lease without a warning."""
 import json
 import pathlib
+import subprocess
 import sys
 
 from lib.harness import wait_for
@@ -47,6 +48,17 @@ def test_held_keys_are_marked_and_name_their_holder():
             says(page, ".editor", "A program holds this key")
             put(server, "/jobs/lock", HOLDER)
             page.wait(MARKED + " === '/jobs/token' && !document.querySelector('.editor').innerText.includes('A program holds')")
+
+
+def test_the_holder_of_a_real_lock_is_not_masked():
+    """The page knows the form of the value that the command writes."""
+    with Member() as server, subprocess.Popen(server.ctl_words("lock", "/jobs/lock", "--", "cat"), stdin=subprocess.PIPE) as job:
+        with Tab(server, "#/jobs") as page:
+            page.wait(MARKED + " === '/jobs/lock'")
+            says(page, "#rows", "pid %d on " % job.pid)
+            page.click("button.danger")
+            says(page, "dialog", "A program holds /jobs/lock: pid %d on " % job.pid)
+            look_at(page, "real-lock")
 
 
 def test_delete_and_upload_name_the_holder():
