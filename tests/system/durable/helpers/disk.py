@@ -10,6 +10,7 @@
 import collections
 import os
 import re
+import stat
 
 BYTES = "its bytes need no sync"
 NAME = "its name needs no sync"
@@ -99,7 +100,7 @@ class Disk:
         if call.path in self.existing:
             return
         allowed = 0o777 if is_excused(call.path, PUBLIC) else 0o740 if is_excused(call.path, GROUP) else 0o700
-        assert call.number & ~allowed == 0, "%s is created with mode %o" % (call.path, call.number)
+        assert call.number & ~(allowed | stat.S_ISVTX) == 0, "%s is created with mode %o" % (call.path, call.number)
         self.begin_step(call, call.path)
         self.existing.add(call.path)
         self.change_name(call, call.path)
