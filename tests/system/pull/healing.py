@@ -30,7 +30,7 @@ def test_bad_change_that_arrives_at_boot_is_not_kept():
         m.settle("good,")
         (m.home / "sick").touch()
         m.store("bad,")
-        with m.watch(*SERVICE, "--reload", SERVICE[1] + "; rm -f sick", *SHORT, *REPORT):
+        with m.watch(*SERVICE[2:], "--reload", SERVICE[1] + "; rm -f sick", *SHORT, *REPORT):
             m.becomes("failed", REFUSED)
             assert m.loads() == "good,bad,good,bad,good,"
 
@@ -174,7 +174,7 @@ def test_whole_tree_can_be_a_way_back():
 def test_stop_during_a_reload_blames_no_version():
     with Service() as m:
         m.settle("good,")
-        options = *SERVICE, "--reload", SERVICE[1] + "; ! grep -q bad dest || test -e go || sleep 600", *SHORT, *REPORT
+        options = *SERVICE[2:], "--reload", SERVICE[1] + "; ! grep -q bad dest || test -e go || sleep 600", *SHORT, *REPORT
         m.store("bad,")
         with m.watch(*options):
             wait_for(lambda: m.loads() == "good,bad,", "no reload")
@@ -210,7 +210,7 @@ def test_empty_live_input_is_not_the_fault_of_a_trial():
 def test_files_that_were_put_back_by_hand_are_reloaded():
     with Service() as m:
         m.settle("good,")
-        with m.watch(*SERVICE, "--health", "test ! -e judge || ! grep -q bad loaded", *LONG, *REPORT):
+        with m.watch(*SERVICE[:2], "--health", "test ! -e judge || ! grep -q bad loaded", *LONG, *REPORT):
             m.becomes("baking", read=m.store("bad,"))
             m.dest.write_text("good,")
             (m.home / "judge").touch()

@@ -20,7 +20,7 @@ def test_slow_run_has_failed():
     with Service() as m:
         m.settle("good,")
         m.store("slow,")
-        assert "5 s" in m.pull(*SERVICE, "--health", "grep -q good loaded || sleep 600", *SHORT, status=6).stderr
+        assert "5 s" in m.pull(*SERVICE[:2], "--health", "grep -q good loaded || sleep 600", *SHORT, status=6).stderr
         assert m.loads() == "good,slow,good,"
 
 
@@ -29,7 +29,7 @@ def test_three_failures_end_a_bake_in_a_row_or_not():
         m.settle("good,")
         m.store("flaky,")
         flaky = "grep -q good loaded || { echo >>runs; test $(($(wc -l <runs) % 2)) = 0; }"
-        with m.watch(*SERVICE, "--health", flaky, *LONG, *REPORT):
+        with m.watch(*SERVICE[:2], "--health", flaky, *LONG, *REPORT):
             m.becomes("failed", WENT_BACK)
         assert content(m.home / "runs") == b"\n" * 5 and m.loads() == "good,flaky,good,"
 
@@ -37,7 +37,7 @@ def test_three_failures_end_a_bake_in_a_row_or_not():
 def test_innocent_change_is_retried_only_while_health_passes():
     with Service() as m:
         m.settle("good,")
-        with m.watch(*SERVICE, "--reload", SERVICE[1] + " && { test -e once || touch once sick; }", *SHORT, *REPORT):
+        with m.watch(*SERVICE[2:], "--reload", SERVICE[1] + " && { test -e once || touch once sick; }", *SHORT, *REPORT):
             index = m.store("new,")
             assert "refused" not in m.becomes("failed", "once more when the old files have passed", tries_again=True)
             probes = m.probes()
@@ -67,7 +67,7 @@ def test_password_that_comes_early_gets_another_turn():
     with Service() as m:
         m.settle("old,")
         (m.home / "password").write_text("old,")
-        with m.watch(*SERVICE, "--health", "cmp loaded password", "--reload", SERVICE[1] + "; : >password", *SHORT, *REPORT):
+        with m.watch("--health", "cmp loaded password", "--reload", SERVICE[1] + "; : >password", *SHORT, *REPORT):
             index = m.store("new,")
             wait_for(lambda: m.loads().startswith("old,new,old,new,"), "the new version gets no turn")
             report = m.becomes("failed", "take turns")
@@ -209,7 +209,7 @@ def test_grace_comes_first_and_a_change_does_not_wait_for_it():
 def test_reload_that_fails_once_gets_a_second_attempt():
     with Service() as m:
         m.settle("good,")
-        with m.watch(*SERVICE, "--reload", "{ test -e once || ! touch once; } && " + SERVICE[1], *SHORT, *REPORT) as pull:
+        with m.watch(*SERVICE[2:], "--reload", "{ test -e once || ! touch once; } && " + SERVICE[1], *SHORT, *REPORT) as pull:
             m.becomes("current", index=m.store("new,"))
             assert m.loads() == "good,good,new," and "reload command exited with status 1; went back" in pull.text()
 
@@ -274,7 +274,7 @@ def test_killed_during_the_reload_it_begins_again():
     with Service() as m:
         m.settle("good,")
         m.store("bad,")
-        m.pull(*SERVICE, "--reload", "kill -9 $PPID", *SHORT, status=-signal.SIGKILL)
+        m.pull(*SERVICE[2:], "--reload", "kill -9 $PPID", *SHORT, status=-signal.SIGKILL)
         assert content(m.dest) == b"bad,"
         assert WENT_BACK in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,good,bad,good,"
 
@@ -431,7 +431,7 @@ def test_edit_does_not_replace_a_lost_record():
         (state / "candidate").unlink()
         m.dest.write_text("by hand,")
         m.stop()
-        with m.watch(*SERVICE, "--health", "echo >>runs", "--bake", "0"):
+        with m.watch(*SERVICE[:2], "--health", "echo >>runs", "--bake", "0"):
             wait_for(lambda: len(content(m.home / "runs") or b"") > 1, "it does not bake again")
         assert content(state / "way-back") == way_back
 
@@ -439,7 +439,7 @@ def test_edit_does_not_replace_a_lost_record():
 def test_fix_for_a_sick_machine_is_no_failure():
     with Service() as m:
         m.store("fix,")
-        with m.watch(*SERVICE, "--health", "echo >>probes; grep -qs fix loaded", *LONG, *REPORT) as pull:
+        with m.watch(*SERVICE[:2], "--health", "echo >>probes; grep -qs fix loaded", *LONG, *REPORT) as pull:
             wait_for(lambda: m.probes() > 2, "no bake")
             assert m.becomes("baking")["error"] == "" and "Error" not in pull.text()
 
@@ -447,7 +447,7 @@ def test_fix_for_a_sick_machine_is_no_failure():
 def test_content_that_breaks_the_reload_is_refused():
     with Service() as m:
         good = m.settle("good,")
-        with m.watch(*SERVICE, "--reload", SERVICE[1] + " && grep -q good dest", *SHORT, *REPORT):
+        with m.watch(*SERVICE[2:], "--reload", SERVICE[1] + " && grep -q good dest", *SHORT, *REPORT):
             m.becomes("failed", "reload command exited with status 1; went back, and refuses", index=good, refused=m.store("new,"))
             assert m.loads() == "good,new,good,new,good,"
 
@@ -459,13 +459,13 @@ def test_single_pull_makes_the_second_attempt_in_its_next_run():
         assert "went back, and the next pull tries" in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,"
         for _ in range(2):
             assert REFUSED in m.pull(*SERVICE, *SHORT, status=6).stderr and m.loads() == "good,bad,good,bad,good,"
-        m.pull(*SERVICE, *SHORT, "--health", "true")  # another option forgets the refusal
+        m.pull(*SERVICE[:2], *SHORT, "--health", "true")  # another option forgets the refusal
 
 
 def test_baking_is_reported_only_once_the_change_is_in_place():
     with Service() as m:
         m.settle("good,")
-        with m.watch(*SERVICE, "--reload", SERVICE[1] + "; while test -e hold; do sleep 0.1; done", "--command-timeout", "0",
+        with m.watch(*SERVICE[2:], "--reload", SERVICE[1] + "; while test -e hold; do sleep 0.1; done", "--command-timeout", "0",
                      "--grace", "1h", *REPORT):
             wait_for(lambda: m.report().get("heartbeat"), "the watching pull does not report")
             before = m.becomes("current")

@@ -177,7 +177,7 @@ def test_waiter_sits_out_a_short_outage():
     with Service() as m:
         m.settle("good,")
         outage = m.home / "outage"
-        with taken(m), m.watch(*LOCK, *SERVICE, *SHORT, "--health", "test ! -s outage || ! sed -i 1d outage") as pull:
+        with taken(m), m.watch(*LOCK, *SERVICE[:2], *SHORT, "--health", "test ! -s outage || ! sed -i 1d outage") as pull:
             m.store("new,")
             pull.says("waiting for the lock")
             outage.write_text("\n" * 5)
@@ -209,7 +209,7 @@ def test_single_pull_waits_for_its_time_and_checks_first():
             wait_for(lambda: "somebody holds it. To free the lock" in m.pull(*LOCK, "--command-timeout", "1", status=75).stderr,
                      "the holder is not named")
             (m.home / "sick").touch()
-            m.pull(*LOCK, *SERVICE, "--reload", SERVICE[1] + "; rm sick", *SHORT)
+            m.pull(*LOCK, *SERVICE[2:], "--reload", SERVICE[1] + "; rm sick", *SHORT)
         m.store("next,")
         m.pull(*LOCK, *SERVICE, *SHORT)
         assert m.loads() == "good,new,next," and m.get(LOCK[1]) is None

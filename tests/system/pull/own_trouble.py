@@ -56,7 +56,7 @@ def test_reload_that_cannot_start_refuses_no_change(m):
     assert content(m.home / "loaded") == b"new,"
     m.store("bad,")
     for is_refused in False, True:
-        m.pull(*SERVICE, "--reload", "! grep -q bad dest", *SHORT, *REPORT, status=6)
+        m.pull(*SERVICE[2:], "--reload", "! grep -q bad dest", *SHORT, *REPORT, status=6)
         assert m.report()["blames_change"] == is_refused
 
 

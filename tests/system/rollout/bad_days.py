@@ -18,7 +18,7 @@ def start_with_backend(site, *names):
     """Each machine is healthy while there is a file that is named after its port."""
     for name in names:
         site.file(name, "80").touch()
-        site.start(name, *RENDER, *HEALTH, "--health", 'test -e "$(cat dest)"', "--heartbeat", "5")
+        site.start(name, *RENDER, *HEALTH[2:], "--health", 'test -e "$(cat dest)"', "--heartbeat", "5")
     site.settles()
 
 

@@ -138,7 +138,7 @@ def test_each_service_of_a_directory_gets_a_canary():
     with Member() as m, Site(m) as site:
         for name, health in ("a-cache", "true"), ("b-app", HEALTH[1]), ("c-app", HEALTH[1]):
             m.put("/templates/" + name[2:])
-            site.start(name, *HEALTH, "--health", health, *TEMPLATED, "/templates/" + name[2:])
+            site.start(name, *HEALTH[2:], "--health", health, *TEMPLATED, "/templates/" + name[2:])
         site.settles()
         assert site.push("bad", *ONE, status=6)[:4] == ["trying on a-cache", "a-cache passed", "trying on b-app", "b-app failed: health command exited with status 1"]
         assert site.loaded("c-app") == ["80"]

@@ -49,7 +49,8 @@ class Site(contextlib.ExitStack):
 
     def start(self, name, *options, key="/web", preexec_fn=None, **how):
         """Starts the pull of a machine, and does not wait. Without OPTIONS it has a health check, and its file is the port."""
-        words = self.words("pull", "--watch", "--interval", "0", "--report", "/status/" + name, *RELOAD,
+        reload = RELOAD[2:] if "--reload" in options else RELOAD
+        words = self.words("pull", "--watch", "--interval", "0", "--report", "/status/" + name, *reload,
                            *(options or RENDER + HEALTH), key, "dest", **how)
         self.pulls[name] = self.enter_context(Background(words, cwd=self.file(name, "dest").parent, preexec_fn=preexec_fn))
         return self.pulls[name]
