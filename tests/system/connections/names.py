@@ -50,7 +50,9 @@ def test_proxy_uses_the_last_known_address(names):
 
 
 def test_watch_waits_for_discovery(names):
-    with Machine() as m:
+    m = Machine()
+    m.flags += ["--host-whitelist", "*"]
+    with m:
         m.store("1")
         words = os.environ["COPSE"], *PATIENT, "--insecure-discovery", "--discovery-srv", "example.test", "pull"
         with Background([*words, "/web", "dest"], cwd=m.home) as once:

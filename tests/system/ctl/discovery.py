@@ -75,7 +75,7 @@ def test_a_typed_server_needs_its_own_certificate_beside_an_exported_domain(scra
 
 
 def test_advice_reaches_the_discovered_cluster(_, names):
-    with Member() as m, Shell() as shell:
+    with Member("--host-whitelist", "*") as m, Shell() as shell:
         names.records = {"_etcd-client._tcp.example.test": [(m.port, "m1.example.test")]}
         said = shell.types("COPSE_DISCOVERY_SRV=example.test COPSE_INSECURE_DISCOVERY=1 " +
                            shlex.join(["copse", *PATIENT, "member", "add", AWKWARD, "http://m2.example.test:2380"])).stderr

@@ -26,7 +26,7 @@ def state_in(snapshot):
 def check_survives(m, backup=None):
     """A restore loads the backup and writes it as a snapshot, from which the member then starts."""
     path = Path(m.dir, "backup")
-    path.write_bytes(backup or must(m, "GET", "/backup").body)
+    path.write_bytes(backup or must(m, "GET", "/backup?events=true").body)
     assert m.stop() == 0
     m.data = m.dir + "/restored"
     for words in ["verify"], ["restore", "--keep-index", "--data-dir", m.data, "--initial-advertise-peer-urls", m.peer]:

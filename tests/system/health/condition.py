@@ -68,7 +68,7 @@ def check_only_keys_are_turned_away(stalled):
     assert head.status == 503 and int(head.headers["Content-Length"]) == len(stalled.ask("GET", "/v2/keys/k").body)
     for path in "/livez", "/metrics", "/version", "/v2/status", "/v2/members", "/v2/machines", "/v2/stats/self", "/ui/":
         assert stalled.ask("GET", path).status == 200, path
-    assert stalled.ctl("get", "/k").stdout in ("old\n", "new\n")
+    assert stalled.ctl("get", "--quorum=false", "/k").stdout in ("old\n", "new\n")
 
 
 def test_a_follower_that_cannot_call_is_avoided_and_stalls():

@@ -85,7 +85,7 @@ def test_search_list_refusal_and_no_service(names):
             names.records["_etcd-%s._tcp.four.test" % service] = [(0, "."), (port, "m1.four.test")]
             names.refused.add("_etcd-%s-ssl._tcp.four" % service)
         m.cluster_flag = "--discovery-srv"
-        m.launch("four", LOCALDOMAIN="test").wait_healthy()
+        m.launch("four", "--host-whitelist", "*", LOCALDOMAIN="test").wait_healthy()
         assert len(m.members()) == 1 and "discovery.srv_skipped" in m.log(), m.log()
         done = subprocess.run([m.program, *PATIENT, "--debug", "--no-sync", "--discovery-srv", "four", "--insecure-discovery", "ls"],
                               env=environment(LOCALDOMAIN="test", no_proxy="*", NO_PROXY="*"), capture_output=True, text=True, check=False)

@@ -67,7 +67,7 @@ def test_a_backup_that_ends_early_is_logged():
     with member(64) as m:
         m.put("/d/large", LARGE)
         assert m.ask("DELETE", "/v2/keys/d?recursive=true").status == 200
-        with crowd(m, ["GET /v2/backup"] * 60, segment_bytes=536):
+        with crowd(m, ["GET /v2/backup?events=true"] * 60, segment_bytes=536):
             m.logs("a listing or backup found no memory for a large value")
             assert m.resident_kib("VmHWM") < 52 * 1024, "above two thirds, more than one backup has gone on"
 
@@ -84,7 +84,8 @@ def test_a_backup_goes_on_beside_a_crowd_of_ordinary_reads():
         else:
             raise Skipped("this kernel buffers whole responses")
         m.put("/large", "x" * 600000)  # last, so that its event is still in the backup
-        assert [m.try_ask("GET", "/v2/backup").status for _ in range(2)] == [200, 200] and "http.reader_cut" not in m.log()
+        assert [m.try_ask("GET", "/v2/backup?events=true").status for _ in range(2)] == [200, 200]
+        assert "http.reader_cut" not in m.log()
 
 
 def test_a_crowd_of_ordinary_reads_leaves_memory_for_writes():
