@@ -123,6 +123,21 @@ def test_a_proxy_changes_only_to_a_cluster_that_a_named_url_leads_to():
         assert stays.log().count("proxy.cluster_refused") == 1 and "proxy.new_cluster" not in stays.log()
 
 
+def test_a_busy_proxy_recovers_from_a_wrong_peer_url():
+    """Its requests are answered, so its cluster never counts as gone. Only the named URL can tell it of the second client URL."""
+    def answer(request):
+        members = [{"id": 7, "name": "m", "peerURLs": [wrong], "clientURLs": urls}]
+        request.reply(200, json.dumps(members), ("X-Etcd-Cluster-Id", "5"))
+
+    with Mock(answer) as member:
+        wrong, urls = free_url(), [member.url]
+        with Proxy("--initial-cluster", "m=" + member.url) as proxy:
+            proxy.knows([member])
+            urls.append(member.url.replace("127.0.0.1", "localhost"))
+            wait_for(lambda: proxy.ask("GET", "/v2/keys/k").status == 200 and proxy.endpoints() == sorted(urls), "the list stays",
+                     pause_s=1)
+
+
 def test_a_proxy_does_not_prefer_a_reinstalled_host_to_the_majority():
     """The only named URL leads to a host that is alone now. The two others have been restored with a new id."""
     with three_members() as g, Proxy(of=g.all[:1]) as proxy:
