@@ -134,7 +134,7 @@ def test_short_help_fits_on_a_screen():
     short, whole = (execute(os.environ["COPSE"], Row(word, 0), False, (), {})[1] for word in ("--help", "help"))
     assert len(short.splitlines()) <= 24 and max(map(len, short.splitlines())) <= 80, short
     assert short.count("\n  copse ") == 3 and "change keys:\n  get set " in short.partition("commands that")[2], short
-    assert " ".join(re.findall(r"^commands that .*\n(.*)", short, re.M)).split() == re.findall(r"^  ([a-z-]+)", whole, re.M)
+    assert " ".join(re.findall(r"^commands that .*\n((?:  .*\n)+)", short, re.M)).split() == re.findall(r"^  ([a-z-]+)", whole, re.M)
 
 
 def test_no_server():
