@@ -8,6 +8,7 @@
 #include <curl/curl.h>
 #include <gnutls/gnutls.h>
 #include <jansson.h>
+#include <unistring/version.h>
 #include <yaml.h>
 
 /* The build passes it. */
@@ -33,6 +34,8 @@ void version_print(FILE *out)
     fprintf(out, "libcurl %s (%s)\nGnuTLS %s\nlibyaml %s\n" CRYPT_VERSION "\n", curl->version,
             curl->ssl_version != NULL ? curl->ssl_version : "no TLS", gnutls_check_version(NULL),
             yaml_get_version_string());
+    fprintf(out, "libunistring %d.%d\n", _libunistring_version >> 16,
+            (_libunistring_version >> 8) & 0xff);
 #ifdef COPSE_STATIC
     fprintf(out, "\nstatic, with these packages of Debian:\n" COPSE_STATIC);
 #endif
