@@ -41,7 +41,7 @@ def writes(m):
         ("PUT", "/v2/keys/refresh", "refresh=true&ttl=3600"),
         ("PATCH", "/v2/keys/count", "incr=1"),
         ("POST", "/v2/keys/queue", "value=1"),
-        ("POST", "/v2/txn", {"then": [{"action": "set", "key": "/txn"}, {"action": "set", "key": "/other"}]}),
+        ("POST", "/v2/txn", {"then": [{"action": "set", "key": "/txn", "value": ""}, {"action": "set", "key": "/other"}]}),
         ("POST", "/v2/leases/second", "ttl=3600"),
         ("PUT", "/v2/leases/lock", "createdIndex=%d" % lease),
         ("POST", "/v2/history/app", None),
