@@ -60,7 +60,7 @@ def writes(m):
     ]
 
 
-LEFT_OUT = {("PUT", "/config/local/log")}  # it changes no data
+LEFT_OUT = {("PUT", "/config/local/log"), ("POST", "/v2/auth/users/ann?check=true")}  # they change no data
 
 
 def state(m):
