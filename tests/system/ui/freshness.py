@@ -7,7 +7,7 @@ import sys
 
 from lib.cluster import Cluster
 from lib.member import Member
-from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, settle, show_values, sign_in
+from system.ui.helpers.tab import HIDE, SHOW, Tab, go, look_at, main, put, retype, settle, show_values, sign_in
 
 OUTAGE = ("Failed to load", "Failed to fetch", "network error")
 ENDED = "The login of ann has ended. Log in again."
@@ -141,6 +141,45 @@ def test_a_key_after_the_first_page_outlasts_a_restart():
             server.start()
             is_live(page)
             assert page.run("document.getElementById('rows').textContent") == "many/beyondneedle"
+
+
+def test_a_tab_that_returns_reads_the_opened_key_first():
+    with Member() as server:
+        for key in "/a/k", "/z/k":
+            put(server, key, key)
+        with Tab(server, "#/a/k") as page:
+            shows(page, "/a/k")
+            go(page, "/z/k")
+            shows(page, "/z/k")
+            is_live(page)
+            page.run(HIDE)
+            put(server, "/z/k", "new")
+            page.run("""{
+                const real = fetch, slow = new Promise(resolve => { window.release = resolve; });
+                window.fetch = (path, options) => (path.includes('/keys/a/') ? slow.then(() => real(path, options)) : real(path, options));
+            }""")
+            page.run(SHOW)
+            shows(page, "new")
+            page.wait_text("Values may be old. They are being read again.")
+            page.run("release()")
+            is_live(page)
+
+
+def test_a_large_directory_stays_whole_when_its_tab_returns():
+    with Member() as server:
+        put(server, "/many/first", "1")
+        with Tab(server, "#/many") as page:
+            has = "import('./tree.js').then(({find}) => !!find('/many/%s'))"
+            page.wait(has % "first")
+            is_live(page)
+            assert server.ask("POST", "/v2/txn", MANY).status == 200
+            page.wait(has % "500")
+            page.run(HIDE)
+            put(server, "/many/hidden", "1")
+            page.run(SHOW)
+            page.wait(has % "hidden")
+            put(server, "/many/later", "1")
+            page.wait(has % "later")
 
 
 def test_a_stream_that_cannot_be_opened_shows_the_bar():

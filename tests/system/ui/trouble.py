@@ -16,11 +16,8 @@ from lib.client import JSON
 from lib.cluster import Cluster
 from lib.harness import wait_for
 from lib.member import Member
-from system.ui.helpers.tab import Tab, fill, go, look_at, main, put, settle, show_short_lived, sign_in
+from system.ui.helpers.tab import HIDE, SHOW, Tab, fill, go, look_at, main, put, settle, show_short_lived, sign_in
 
-HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden, configurable: true});
-    window.isHidden = true; document.dispatchEvent(new Event('visibilitychange'))"""
-SHOW = "window.isHidden = false; document.dispatchEvent(new Event('visibilitychange'))"
 # Holds a request until goOn() is called. The page has several under way, in any order, so that releases all that are held.
 HOLD = """await new Promise(resolve => {
     const earlier = window.goOn;

@@ -11,6 +11,9 @@ CONFIG = '{"db":{"host":"10.0.0.7","pool":20},"features":["search","export"],"de
 KEYS = {"/app/config": CONFIG, "/app/motd": "Maintenance on Sunday, 06:00 to 07:00 UTC", "/app/version": "8",
         "/locks/deploy": "build-7", "/services/db/primary": "10.0.0.7:5432", "/services/web/web1": "10.0.0.1:80",
         "/services/web/web2": "10.0.0.2:80", "/services/web/web3": "10.0.0.3:80", "/app/_owner": "ops"}
+HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden, configurable: true});
+    window.isHidden = true; document.dispatchEvent(new Event('visibilitychange'))"""
+SHOW = "window.isHidden = false; document.dispatchEvent(new Event('visibilitychange'))"
 BROWSER = None  # one for all tests
 
 
