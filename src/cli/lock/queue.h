@@ -12,6 +12,8 @@
 
 #include "client/lease/lease.h"
 
+#include <jansson.h>
+
 #define QUEUE_PAGE_KEYS 64
 
 /* The caller sets the first four fields, and zeroes the others. */
@@ -24,6 +26,7 @@ struct queue {
     struct buf key;        /* of the job */
     struct http_reply job; /* its value is the body, and its index the ETag */
     struct lease claim;    /* zeroed if there is none */
+    json_t *withdrawal;    /* a transaction that ends a claim which may have been made; or NULL */
     bool has_rivals;       /* another worker has been quicker at some time */
     bool is_in_doubt;      /* a removal has got no response */
 };
