@@ -48,7 +48,7 @@ JOBS = [
     Job("serve", SERVE, "data"),
     Job("serve-wal-dir", SERVE, "data 'wal-dir: wal'"),
     Job("serve-first", SERVE, "settings 'data-dir: data'"),
-    Job("serve-package-dir", SERVE, "data; settings 'data-dir: other'", troubles="path mode",
+    Job("serve-package-dir", SERVE, "data; settings 'data-dir: other'", troubles="path mode", fails=True,
         variables={"COPSE_DEFAULT_DATA_DIR": "data"}, warning=r"datadir\.unreadable"),
     Job("serve-auto-tls", AUTO_TLS, f"settings 'data-dir: data'; fill copse {AUTO_TLS} --snapshot-count 20", files("data/**/*.pem"),
         troubles="path mode", warning=r"tls\.self_signed_unreadable.*Permission denied"),
@@ -87,7 +87,7 @@ JOBS = [
     Job("render-jq", "render --local-template templates /app out", "templates", DELIVERED, needs=("jq",)),
     Job("render-file", "render /app/long out", "", DELIVERED, troubles="disk"),
     Job("render-refuses", "render /app out", "mkdir out; echo mine >out/mine", DELIVERED, troubles="path mode disk", fails=True),
-    Job("render-jinja", "render --local-template page.j2 /app out", "templates", DELIVERED, needs=("j2",)),
+    Job("render-jinja", "render --local-template page.j2 /app out", "templates", DELIVERED),
 
     Job("lock", f"lock --wait 0 --ttl {PATIENCE_S} /lock -- echo done"),
     Job("backup-file", "backup saved", "copse backup saved; change", stored("saved"), varies=IDS),
