@@ -41,9 +41,9 @@ def client_redirect(row):
 
 
 def client_check_of_a_silent_server(row):
-    """Without --recursive, the watch would open one more connection at once, to ask whether its key is a directory."""
+    """Without --forever and --recursive, the watch would open one more connection at once, to read its key."""
     for switch in row.switches(row.trusted_mock(lambda request: request.rfile.read(1))):
-        row.client([switch.url], "--no-sync --timeout 1s watch --recursive /k")
+        row.client([switch.url], "--no-sync --timeout 1s watch --forever --recursive /k")
     return "/version"
 
 
