@@ -32,7 +32,7 @@ class OrdinaryDay(OperatedCluster):
         """PREVIOUS is the program of the previous release."""
         super().__init__(chance)
         self.previous = previous
-        self.flags = [*TIMING, *chance.choice([[], ["--snapshot-count", "20"]])]
+        self.flags = [*TIMING, "--auth-guest", "closed", *chance.choice([[], ["--snapshot-count", "20"]])]
         self.broken = chance.choice([None, None, *MACHINES[::2]])
         self.fails_to_reload = chance.random() < 0.7
         self.writer_syncs = chance.random() < 0.7
