@@ -144,6 +144,7 @@ def test_the_id_of_removed_data_is_forgotten():
         assert m.stop() == 0
         for name in "wal", "snap":
             shutil.rmtree(os.path.join(m.data, "member", name))
+        os.remove(os.path.join(m.data, "member", "lineage"))  # with it, the server refuses to start
         c.start()
         assert founding_id(m) != first
 

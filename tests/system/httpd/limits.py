@@ -73,7 +73,7 @@ def test_too_long_says_what_to_do():
     with Member() as s, contextlib.ExitStack() as stack:
         for i in range(5):  # others on the same worker, and one in the middle of its head
             c = stack.enter_context(s.connect())
-            c.sendall(b"PUT /v2/keys/a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nv\r\n0\r\n\r\n")
+            c.sendall(b"PUT /v2/keys/a?raw HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nv\r\n0\r\n\r\n")
             same(head_of(c)[0], 201 if i == 0 else 200)
         c = stack.enter_context(s.connect())
         c.sendall(b"GET /v2/keys/a HTTP/1.1\r\nHost:")

@@ -138,7 +138,8 @@ def test_long_keys():
         for start in range(0, 680, 68):
             insist(txn, m, operations[start:start + 68])
         for action in "set", "get", "delete":
-            assert txn(m, [{"action": action, "key": o["key"]} for o in operations]).status in (200, 503, 507)
+            value = {"value": ""} if action == "set" else {}
+            assert txn(m, [{"action": action, "key": o["key"], **value} for o in operations]).status in (200, 503, 507)
 
 
 def test_waiting_writes_with_the_value_in_the_url():
