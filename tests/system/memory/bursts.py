@@ -57,7 +57,7 @@ def test_the_largest_transaction():
 def test_an_import():
     """Those who do not read fall back, and the member goes on taking new keys."""
     with member(64) as m, reader(m) as stream, watches(m, [CHANGES] * 729):
-        for n in range(20):
+        for n in range(32):
             operations = sets(1000, "/c/%d" % n, "v" * 200)
             transact(m, operations)
             expect(stream, operations)
