@@ -22,9 +22,9 @@ int slots_take(struct slots *slots, int64_t ttl_s, const char *value, struct lea
                struct fail *f) CP_MUST_CHECK;
 
 enum slots_state {
-    SLOTS_FOREIGN, /* `key` is not a marked directory, or cannot be listed */
+    SLOTS_FOREIGN, /* `key` is a directory without the mark, or cannot be listed */
     SLOTS_IN_USE,  /* or it could not be removed */
-    SLOTS_REMOVED,
+    SLOTS_REMOVED, /* also if another client has been quicker */
 };
 
 /* Removes the directory `key` if nothing but the mark is left in it. */
