@@ -223,7 +223,7 @@ def patroni_works_after_a_rebuild() -> None:
     OPERATOR.type("restart-patroni")
     for host in MEMBERS[1:]:
         joining = Operator(run, ["m1", host])
-        joining.texts = {"m2 https://10.0.0.2": f"{host} https://{ADDRESSES[host]}"}
+        joining.texts = {"m2 10.0.0.2": f"{host} {ADDRESSES[host]}"}
         joining.type("majority-lost", 4, 5)
     all_members_are_up()
     primary()
