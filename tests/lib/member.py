@@ -55,6 +55,7 @@ class Member(Client):
         self.log_path = os.path.join(self.dir, "log" if name == "default" else name + ".log")
         self.peer = free_url()
         self.process = None  # None unless it is meant to run
+        self.stopped = None  # the last process that stop() has told to end
         self.unused_since = None  # the size of the log at the launch, until the test sends a request or a signal
 
     def __enter__(self):
@@ -106,7 +107,7 @@ class Member(Client):
 
     def try_ask(self, *request, **how):
         response, process = super().try_ask(*request, **how), self.process
-        assert response.status or process is None or process.poll() in (None, -signal.SIGKILL), \
+        assert response.status or process in (None, self.stopped) or process.poll() in (None, -signal.SIGKILL), \
             "%s ended with %d: %s" % (self.name, process.returncode, self.log()[-2000:])
         return response
 
@@ -148,6 +149,7 @@ class Member(Client):
         """The exit status after SIGTERM, or None if it was not started."""
         if self.process is None:
             return None
+        self.stopped = self.process
         self.signal(signal.SIGCONT)
         self.signal(signal.SIGTERM)
         try:
