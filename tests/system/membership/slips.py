@@ -164,6 +164,14 @@ def test_a_new_name_does_not_hide_the_data():
         assert "other_beside" not in log_of("m1") + log_of("m2", "--data-dir", "m2.copse")
 
 
+def test_unreadable_data_is_not_taken_for_none():
+    with tempfile.TemporaryDirectory() as top:
+        os.mkdir(top + "/old.copse")
+        os.symlink("member", top + "/old.copse/member")  # even root cannot read a loop
+        refused = Unplaced(top=top, cwd=top).launch()
+        assert refused.ended() == 2 and "old.copse has the data of an earlier run" in refused.log()
+
+
 def test_a_client_port_in_member_add_is_named():
     with Member() as m:
         said = m.ctl("member", "add", "m2", "http://127.0.0.2:%d" % m.port).stderr
