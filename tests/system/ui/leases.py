@@ -50,6 +50,18 @@ def test_held_keys_are_marked_and_name_their_holder():
             page.wait(MARKED + " === '/jobs/token' && !document.querySelector('.editor').innerText.includes('A program holds')")
 
 
+def test_the_worker_of_a_job_is_not_masked():
+    with Member() as server:
+        server.ctl("mk", "--in-order", "/jobs", "a")
+        with subprocess.Popen(server.ctl_words("pop", "/jobs", "--", "sleep", "1000")) as worker:
+            try:
+                with Tab(server, "#/jobs") as page:
+                    page.wait(MARKED + ".includes('claim')")
+                    says(page, "#rows", "pid %d on " % worker.pid)
+            finally:
+                worker.terminate()
+
+
 def test_the_holder_of_a_real_lock_is_not_masked():
     """The page knows the form of the value that the command writes."""
     with Member() as server, subprocess.Popen(server.ctl_words("lock", "/jobs/lock", "--", "cat"), stdin=subprocess.PIPE) as job:

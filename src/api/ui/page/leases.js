@@ -13,8 +13,8 @@ let reading = null;
 
 export const hasLease = key => known.has(key);
 
-/* By default, the value of a lock names its holder in this way, which is no secret. */
-export const namesHolder = value => /^pid \d+ on [\w.-]+$/.test(value);
+/* By default, the value of a lock names its holder in this way, which is no secret. A claim of pop adds a random number. */
+export const namesHolder = value => /^pid \d+ on [\w.-]+(, [0-9a-f]{16})?$/.test(value);
 
 /* Returns the keys at or below TOP that have a lease now. This needs a leader. */
 export async function readLeasedKeys(top, options) {
