@@ -1,5 +1,6 @@
 /* members: see members.h. */
 #include "base/err.h"
+#include "base/proto/peer_url.h"
 #include "base/voice.h"
 #include "client/servers/client.h"
 #include "client/servers/members.h"
@@ -78,6 +79,19 @@ int members_list_latest(struct client *c, json_t **members, struct fail *f)
 const char *member_text(const json_t *member, const char *name)
 {
     return json_text(json_object_get(member, name));
+}
+
+const char *member_best_peer_url(const json_t *member)
+{
+    json_t *urls = json_object_get(member, "peerURLs"), *url;
+    size_t i;
+
+    json_array_foreach(urls, i, url)
+    {
+        if (!peer_url_is_loopback(json_text(url)))
+            return json_text(url);
+    }
+    return json_text(json_array_get(urls, 0));
 }
 
 void member_add_urls(struct buf *out, const json_t *member, const char *name, const char *separator)

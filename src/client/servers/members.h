@@ -21,6 +21,8 @@ int members_list_latest(struct client *c, json_t **members, struct fail *f) CP_M
 
 /* "" when absent. */
 const char *member_text(const json_t *member, const char *name);
+/* Returns the member's first peer URL that other machines can reach, or else its first one. */
+const char *member_best_peer_url(const json_t *member);
 /* Appends the URLs of a list (peerURLs, clientURLs). */
 void member_add_urls(struct buf *out, const json_t *member, const char *name,
                      const char *separator);
