@@ -13,6 +13,8 @@ import tempfile
 from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member, copse, environment
 from lib.relay import Relay
+from system.ctl.helpers.meddler import Meddler, refusing
+from system.ctl.helpers.typist import CTRL_D, Typist
 
 ARMORED = "-----BEGIN AGE ENCRYPTED FILE-----\nYWdl\n-----END AGE ENCRYPTED FILE-----\n"
 
@@ -61,6 +63,13 @@ def test_the_text_is_stored_with_its_ttl_and_nobody_else_can_read_the_file():
         assert (d.top / "seen").read_text().split() == ["600", "700", "conf", "old"]
 
 
+def test_only_a_harmless_suffix_reaches_the_name_of_the_file():
+    with desk() as d:
+        for key, name in ("/a.mp3", "value.mp3"), ("/a.d/k", "value"), ("/a.$(b)", "value"), ("/a." + "x" * 300, "value"):
+            d.edit(key, 'printf %s "${1##*/}" >"$1"')
+            assert d.m.ctl("get", key).stdout == name + "\n"
+
+
 def test_visual_wins_and_may_have_arguments_under_both_names():
     with desk() as d:
         d.m.put("/k", "a")
@@ -97,6 +106,7 @@ def test_nobodys_change_is_overwritten():
         assert "somebody else" in d.refuses("/k", "mine", 4, "ctl set /k theirs") and d.m.get("/k") == "theirs"
         assert "removed" in d.refuses("/k", "mine", 4, "ctl rm /k")
         assert "somebody else" in d.refuses("/k", "mine", 4, "ctl mk /k ''") and d.m.get("/k") == ""
+        assert d.refuses("/new", "mine", 1, "ctl mkdir /new").count("Error: ") == 1
 
 
 def test_a_change_just_before_the_write_is_noticed():
@@ -108,8 +118,37 @@ def test_a_change_just_before_the_write_is_noticed():
     with desk() as d, Relay(d.m.address, interfere) as relay:
         for words, status, value in (["update", "--refresh", "--ttl", "1h", "/k"], 0, "mine"), (["set", "/k", "theirs"], 4, "theirs"):
             d.m.put("/k", "old")
-            d.m.ctl("--endpoints", relay.url, "edit", "/k", status=status, env=d.variables('echo mine >"$1"; touch saved'))
+            done = d.m.ctl("--endpoints", relay.url, "edit", "/k", status=status, env=d.variables('echo mine >"$1"; touch saved'))
+            assert done.stderr.count("Error: ") == (status != 0)
             assert d.m.get("/k") == value and not (d.top / "saved").exists()
+
+
+def test_the_write_gives_up_if_the_key_is_refreshed_before_each_attempt():
+    def refresh(line):
+        if line.startswith("POST /v2/txn"):
+            d.m.ask("PUT", "/v2/keys/k", "refresh=true&ttl=3600")
+    with desk() as d, Meddler(d.m, refresh) as gateway:
+        d.m.put("/k", "old")
+        assert "nothing was written" in gateway.ctl("edit", "/k", status=4, env=d.variables('echo mine >"$1"')).stderr
+        assert d.m.get("/k") == "old"
+
+
+def test_a_failed_read_before_the_write_is_no_change_of_the_key():
+    def refuse_after_saving(line):
+        return (403, "") if line.startswith("GET /v2/keys") and (d.top / "saved").exists() else None
+    with desk() as d, Meddler(d.m, refuse_after_saving) as gateway:
+        d.m.put("/k", "old")
+        said = gateway.ctl("edit", "/k", status=4, env=d.variables('echo mine >"$1"; touch saved')).stderr
+        assert said.count("Error: ") == 1 and "Your text is in" in said and d.m.get("/k") == "old"
+
+
+def test_a_list_of_leases_may_be_forbidden_but_must_not_fail():
+    with desk() as d:
+        d.m.put("/k", "old")
+        for http_status, status, value in (500, 4, "old"), (403, 0, "mine"):
+            with refusing(d.m, "GET /v2/leases", response=(http_status, "")) as gateway:
+                gateway.ctl("edit", "/k", status=status, env=d.variables('echo mine >"$1"'))
+            assert d.m.get("/k") == value
 
 
 def test_what_push_refuses_is_refused():
@@ -137,6 +176,19 @@ def test_at_a_terminal_a_refused_text_can_be_corrected():
         os.close(theirs)
 
 
+def test_at_a_terminal_vi_is_the_default_and_the_question_can_be_declined():
+    with desk() as d:
+        (d.top / "vi").write_text('#!/bin/sh\necho { >"$1"\n')
+        (d.top / "vi").chmod(0o755)
+        env = d.variables("", EDITOR="", PATH="%s:%s" % (d.top, os.environ["PATH"]))
+        with Typist(d.m.ctl_words("edit", "/a.json"), env=env) as user:
+            assert user.sees("Press Enter").types(CTRL_D).sees("Your text is in").ended() == 1
+        for redirection in "</dev/null", "2>/dev/null":  # nobody could answer the question, or see it
+            with Typist(["sh", "-c", 'exec "$@" ' + redirection, "sh", *d.m.ctl_words("edit", "/a.json")], env={**env, "EDITOR": "vi"}) as user:
+                assert user.ended() == 1 and "Press Enter" not in user.screen
+        assert d.m.get("/a.json") is None
+
+
 def test_ctrl_c_is_left_to_the_editor():
     with desk() as d:
         subprocess.run(d.m.ctl_words("edit", "/k"), env=d.variables('trap : INT; kill -INT 0; echo typed >"$1"'), start_new_session=True,
@@ -158,6 +210,28 @@ def test_no_failure_loses_typed_text():
         assert d.m.index() == index
 
 
+def test_a_file_that_cannot_be_stored_is_an_error():
+    with desk() as d:
+        index = d.m.index()
+        assert "No such file" in d.edit("/new", 'rm "$1"', 1)
+        # JSON needs six bytes for each of these control characters.
+        for size, reason in (11000000, "smaller than 10 MiB"), (2000000, "text is too large"):
+            said = d.m.ctl("edit", "/new", status=1, env=d.variables('head -c %d /dev/zero | tr "\\0" "\\1" >"$1"' % size)).stderr
+            [kept] = d.drafts.glob("*/*")
+            assert reason in said and kept.stat().st_size == size
+            kept.unlink()
+        assert d.m.index() == index
+
+
+def test_a_value_that_does_not_fit_on_the_disk_opens_no_editor():
+    with desk() as d:
+        d.m.put("/k", "x" * 5000)
+        done = subprocess.run(["sh", "-c", 'trap "" XFSZ; ulimit -f 1; exec "$@"', "sh", *d.m.ctl_words("edit", "/k")],
+                              env=d.variables("touch ran"), capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        assert done.returncode == 1 and "File too large" in done.stderr
+        assert not (d.top / "ran").exists() and not list(d.drafts.iterdir())
+
+
 def test_a_reader_keeps_the_text_and_a_writer_needs_only_that_key():
     with desk() as d:
         d.m.put("/app/k", "old")
@@ -176,7 +250,12 @@ def test_what_cannot_be_edited_opens_no_editor():
         for key, status, reason in ("/dir", 1, "directory"), ("/", 1, "directory"), ("/latin", 1, "UTF-8"), ("/lock", 1, "running lock"), \
                                    ("/dir/k/below", 4, "104"), ("", 1, "usage"):
             assert reason in d.edit(key, "touch ran", status)
-        assert "TMPDIR" in d.edit("/k", "touch ran", 1, TMPDIR="/no/such")
+        d.m.put("/nul", "a%00b")
+        for words, reason in (["edit", "/nul"], "UTF-8 text"), (["edit", "/\udcff"], "name of the key"), (["edit"], "usage"), \
+                             (["-o", "json", "edit", "/k"], "no --output"):
+            assert reason in d.m.ctl(*words, status=1, env=d.variables("touch ran")).stderr
+        said = d.edit("/k", "touch ran", 1, TMPDIR="/no/such")
+        assert "TMPDIR" in said and said.count("\n") == 1
         assert "needs a terminal" in d.edit("/k", "", 1, EDITOR="")
         assert not (d.top / "ran").exists()
         d.edit("/dir/k", 'echo x >>"$1"')
