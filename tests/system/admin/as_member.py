@@ -8,8 +8,8 @@ import shutil
 import sys
 import tempfile
 
-from lib.harness import run
-from lib.member import Member
+from lib.harness import needs, run
+from lib.member import Etcd, Member
 from system.admin.helpers.etcd_samples import answers, check_accounts, check_events, check_keys, copse, index_of, unpack
 
 
@@ -44,6 +44,16 @@ class Stopped(tempfile.TemporaryDirectory):
 
 def founding_id(directory):
     return (directory / "member/restore-id").read_text()
+
+
+def test_an_empty_server_is_refused_only_if_it_never_had_a_key(c):
+    needs("etcd")
+    with Etcd() as etcd:
+        assert etcd.stop() == 0
+        assert "has never had a v2 key" in c.refusal("--as-member", etcd.data)
+        etcd.start().insist("/lock", "held")
+        assert etcd.ask("DELETE", "/v2/keys/lock").status == 200 and etcd.stop() == 0
+        c.restore("--as-member", etcd.data)
 
 
 def test_each_member_keeps_its_identity(c):

@@ -138,6 +138,15 @@ def test_quiet_shows_the_members_only_after_a_failure():
         assert "\nNAME " in m1.ctl("status", "--quiet", "--wait", "1s", status=5).stdout
 
 
+def test_quiet_follows_the_verdict_of_without():
+    with Cluster(1) as c:
+        c.start()
+        shows(c.all, "^1 of 1")
+        assert c.all[0].ctl("-o", "json", "status", "--quiet").stdout == ""
+        for name, status in ("m1", 5), ("nobody", 1):
+            assert "\nNAME " in c.all[0].ctl("status", "--quiet", "--without", name, status=status).stdout
+
+
 def test_a_member_that_joins_is_no_split():
     with Cluster(3) as c:
         c.start()

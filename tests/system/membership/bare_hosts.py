@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
 # suites: quick address
 """member add and member update give a bare host the scheme and the port of the cluster, and say only what comes next."""
+import json
 import re
 import sys
 
 from lib.harness import run, wait_for
 from lib.member import Member, copse, free_url
+from system.ctl.helpers.meddler import HANG_UP, refusing
+from system.ctl.helpers.mock_member import MockMember
 from system.init.helpers.initialized import Prod
 from system.membership.helpers.joining import port
 
@@ -33,8 +36,10 @@ def test_only_a_url_gets_the_variables():
         assert "ETCD_" not in bare.stdout and "variables" not in bare.stderr and "  copse serve --name m2 --address 127.0.0.2:" in bare.stderr
 
         advice = m.ctl("member", "remove", "m2", status=1).stderr
+        assert advice.count("has no name") == 1 and "run:" not in copse("etcdctl", "--endpoints", m.url, "member", "remove", "m2")[1]
         m.ctl(*re.search("  copse .*(member remove .*)", advice)[1].split())
-        assert m.ctl("member", "add", "m2", free_url()).stdout.count("\nETCD_") == 3
+        whole = m.ctl("member", "add", "m2", free_url())
+        assert whole.stdout.count("\nETCD_") == 3 and "none of these variables" in whole.stderr
 
 
 def test_only_a_server_that_could_found_again_gets_a_note():
@@ -42,6 +47,12 @@ def test_only_a_server_that_could_found_again_gets_a_note():
         with Member() as m:
             assert m.stop() == 0
             assert ("no longer alone" in m.start(*flags).ctl("member", "add", "m2", "127.0.0.2").stderr) == has_note
+
+
+def test_a_server_that_does_not_tell_gets_the_note_too():
+    for response in HANG_UP, (404, "{}"), (200, "no JSON"):
+        with Member() as m, refusing(m, "GET /v2/status", response=response) as gateway:
+            assert "no longer alone" in gateway.ctl("member", "add", "m2", "127.0.0.2").stderr
 
 
 def test_members_with_different_ports_need_a_whole_url():
@@ -54,10 +65,33 @@ def test_members_with_different_ports_need_a_whole_url():
         assert peer_urls(m) == [m.peer, "http://127.0.0.2:%d" % port(other)]
 
 
+def test_a_host_may_be_a_name():
+    with Member() as m:
+        m.ctl("member", "add", "m2", "localhost")
+        assert peer_urls(m) == [m.peer, "http://localhost:%d" % port(m.peer)]
+
+
+def test_a_member_with_two_schemes_needs_a_whole_url():
+    with Member() as m:
+        member_id = re.search(r"ID (\w+)", m.ctl("member", "add", "m2", "127.0.0.2").stdout)[1]
+        urls = ["%s://127.0.0.2:%d" % (scheme, port(m.peer)) for scheme in ("http", "https")]
+        m.ctl("member", "update", member_id, ",".join(urls))
+        assert "differ in scheme or port" in m.ctl("member", "update", member_id, "127.0.0.3", status=1).stderr
+        assert peer_urls(m) == [m.peer, *urls]
+
+
+def test_a_name_that_two_members_share_updates_neither():
+    rows = [{"id": member_id, "name": "twin", "peerURLs": ["http://127.0.0.%s:2380" % member_id], "clientURLs": []} for member_id in "12"]
+    with MockMember((204, "")) as server:
+        server.get = lambda _: (200, json.dumps({"members": rows}))
+        assert copse("--endpoints", server.url, "--no-sync", "member", "update", "twin", "127.0.0.3")[0] == 1 and not server.seen
+
+
 def test_slips_change_nothing():
     with Member() as m:
         for words, text in (("add 127.0.0.2 m2", "name first"), ("add http://127.0.0.2:2380 m2", "name first"),
-                            ("add m2 0.0.0.0", "peer URL"), ("add m2 2380", "peer URL"), ("update m9 127.0.0.2", "Couldn't find")):
+                            ("add m2 0.0.0.0", "peer URL"), ("add m2 2380", "peer URL"), ("add m2 [::12", "URL"), ("add m2 1::1]", "URL"),
+                            ("update m9 127.0.0.2", "Couldn't find")):
             assert text in m.ctl("member", *words.split(), status=1).stderr
         assert copse("etcdctl", "--endpoints", m.url, "member", "add", "m2", "127.0.0.2")[0] == 1
         assert peer_urls(m) == [m.peer]
