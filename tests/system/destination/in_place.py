@@ -4,9 +4,10 @@
 import os
 import sys
 
+from lib.acl import packed_acl
 from lib.background import Background
 from lib.harness import run
-from lib.probes import OWN_MOUNTS, needs_mounts, needs_other_user_who_reads_all, needs_overlays
+from lib.probes import OWN_MOUNTS, needs_mounts, needs_other_user_who_reads_all, needs_overlays, skipped_if_refused
 from system.pull.helpers.machine import RELOAD, Machine, content
 
 FIRST = {"same": b"1", "changed": b"2", "gone": {"d": {"a": b"3"}}, "file": b"4", "directory": {"a": b"5"}}
@@ -106,7 +107,7 @@ def test_own_volume_of_another_group():
         os.chown(m.dest, 7, 9)
         m.dest.chmod(0o755)
         m.replace({"a": "1"})
-        pull_as_other_user(m, *options)
+        assert "Warning" not in pull_as_other_user(m, *options)
         m.replace({"b": "2"})
         pull_as_other_user(m, "--check", "false", *options, status=6)
         assert content(m.dest / "a") == b"1"
@@ -150,9 +151,75 @@ def test_a_user_outside_the_group_keeps_the_setgid_bit():
             assert content(m.dest / "changed") == b"b"
 
 
+def test_the_warning_follows_the_group_of_the_directory():
+    """The state can get a group that the user is not in only when it is created."""
+    needs_other_user_who_reads_all()
+
+    def is_warned(group, mode, *options):
+        os.chown(m.home, 7, group)
+        m.home.chmod(mode)
+        m.dest.unlink(missing_ok=True)
+        return "add this user to that group" in pull_as_other_user(m, *options, "/web", "dest")
+
+    with Machine() as m:
+        m.store("1")
+        assert [is_warned(9, 0o2750), is_warned(9, 0o750), is_warned(9, 0o2750)] == [False, False, True]
+        assert [is_warned(9, 0o2750, "--owner", ":8"), is_warned(8, 0o2750), is_warned(9, 0o2750)] == [False, False, True]
+    with Machine() as m:
+        m.store("1")
+        assert not is_warned(9, 0o2750) and not is_warned(9, 0o750)
+        m.dest.unlink()
+        m.dest.mkdir()
+        os.chown(m.dest, 7, 9)
+        m.dest.chmod(0o2750)
+        m.replace({"a": "1"})
+        assert "add this user to that group" in pull_as_other_user(m, "--shared", "/web", "dest")
+
+
+def test_a_foreign_group_survives_a_new_default_acl():
+    needs_other_user_who_reads_all()
+    with Machine() as m:
+        os.chown(m.home, 7, 9)
+        m.home.chmod(0o2750)
+        m.store({"a": "1"})
+        pull_as_other_user(m, "/web", "dest")
+        assert m.dest.stat().st_mode == 0o42755
+        with skipped_if_refused("ACLs in the temporary directory"):
+            os.setxattr(m.home, "system.posix_acl_default", packed_acl(((1, 7, -1), (4, 5, -1), (32, 5, -1))))
+        m.store({"b": "2"})
+        assert "Warning" not in pull_as_other_user(m, "/web", "dest") and (m.dest / "b").stat().st_gid == 9
+
+
+def test_the_group_around_a_directory_that_stays_does_not_matter():
+    needs_other_user_who_reads_all()
+    for owner, options in (7, ("--shared", "--state-dir", "state")), (0, ("--state-dir", "state")), (7, ("--state-dir", "dest")):
+        with Machine() as m:
+            for path, user, group, mode in (m.dest, owner, 8, 0o2770), (m.home / "state", 7, 7, 0o700), (m.home, 7, 9, 0o2750):
+                path.mkdir(exist_ok=True)
+                os.chown(path, user, group)
+                path.chmod(mode)
+            m.store({"a": "1"})
+            assert "add this user" not in pull_as_other_user(m, *options, "/web", "dest") and (m.dest / "a").stat().st_gid == 8
+
+
+def test_files_and_directories_of_root():
+    needs_other_user_who_reads_all()
+    with Machine() as m:
+        os.chown(m.home, 7, 7)
+        (m.dest / "d").mkdir(parents=True)
+        for path in m.dest, m.dest / "d":
+            path.chmod(0o777)
+        for tree in {"d": {"a": b"1"}}, {"b": b"2"}:
+            m.replace(tree)
+            pull_as_other_user(m, "--shared", "/web", "dest")
+            assert content(m.dest) == {"d": {}, **tree}
+        (m.home / "file").write_text("old")
+        assert "cannot set the owner" in pull_as_other_user(m, "/web/b", "file", status=1)
+
+
 def test_a_shared_directory_gives_its_group():
     needs_other_user_who_reads_all()
-    for group, where, has_group in (8, (), True), (9, ("--state-dir", "dest"), True), (9, (), False):
+    for group, where, has_group in (8, (), True), (9, ("--state-dir", "dest"), True), (9, (), False), (0, (), False):
         with Machine() as m:
             os.chown(m.home, 7, 7)
             m.dest.mkdir()
@@ -175,6 +242,9 @@ def test_warns_if_a_volume_gives_a_foreign_group():
             m.dest.chmod(0o2777)
             m.store({"a": "1"})
             assert ("add this user to that group" in pull_as_other_user(m, "/web", "dest")) == (group == 9)
+            assert "Warning" not in pull_as_other_user(m, "/web", "dest"), "nothing has changed"
+            m.store({"b": "2"})
+            assert "add this user" not in pull_as_other_user(m, "--owner", ":8", "/web", "dest")
 
 
 if __name__ == "__main__":

@@ -34,7 +34,7 @@ def test_an_include_by_its_full_path():
             assert "/web/%s includes files by their full path" % name in warnings(m, "pull", *CHECK, "/web", live), line
         check_that_only_people_are_warned(m, "pull", *CHECK, "/web", live)
         assert "full path" in warnings(m, "pull", *CHECK, "/web", "../live")
-        assert warnings(m, "pull", "--check", "true", "/web", live) == ""
+        assert warnings(m, "pull", "--check", "true", "/web", live) == warnings(m, "pull", "/web", live) == ""
         with m.watch(*CHECK, dest=live) as pull:
             pull.says("full path")
         os.symlink(".", m.dir + "/link")
@@ -66,7 +66,8 @@ def test_a_check_of_several_lines_says_which_failures_count():
     with Machine() as m:
         m.store("bad")
         lines = "grep -q good {}\ntest -s {}\n"
-        for check in lines, "# both\n\n" + lines, "true &&\n" + lines, "true\nset -e\n" + lines, "set -o pipefail\n" + lines:
+        for check in (lines, "# both\n\n" + lines, "true &&\n" + lines, "true\nset -e\n" + lines, "set -o pipefail\n" + lines,
+                      "grep -e good {}\ntrue", "set one\n" + lines, "true &&\nset -e\n" + lines):
             assert "--check has several lines" in m.pull("--check", check, status=1).stderr, check
         for check in ("set -e\n" + lines, "# both\n  set -ue\n" + lines, "set -o errexit\n" + lines, "grep -q good {} &&\n\n  test -s {}\n",
                       "cat {} |\n grep -q \\\n good", "\ngrep -q good {}\n# done\n"):
