@@ -92,7 +92,7 @@ def test_names_resolve_without_modules(scratch, name_server):
     root.write("/etc/hosts", "127.0.0.1 in-hosts.test\n")
     root.write("/etc/resolv.conf", "nameserver 127.0.0.1\n")
     name_server.missing.add("in-hosts.test")
-    with root.member() as m:
+    with root.member("--host-whitelist", "127.0.0.1,in-hosts.test,in-dns.test") as m:
         m.put("/k", "v")
         name_server.records["_etcd-client._tcp.srv.test"] = [(m.port, "in-dns.test")]
         for words in (["--endpoints", "http://in-hosts.test:%d" % m.port], ["--endpoints", "http://in-dns.test:%d" % m.port],
