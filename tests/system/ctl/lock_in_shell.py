@@ -10,7 +10,7 @@ import sys
 
 from lib.harness import needs, run, wait_for
 from lib.member import Member, environment
-from system.ctl.helpers.typist import CTRL_Z, Typist
+from system.ctl.helpers.typist import CTRL_C, CTRL_Z, Typist
 
 PROMPT = "ready> "
 SCRIPTS = {"waits": "echo waiting; read -r _ <gate",
@@ -102,6 +102,13 @@ def test_the_caller_ends_first(shell):
 def test_the_caller_gets_the_terminal_back(shell):
     for job in "true", "./missing":
         shell.enters("sh -c 'lock /a -- %s; asks'" % job).answers()
+
+
+def test_the_caller_goes_on_unless_the_job_dies_of_ctrl_c(shell):
+    (shell.dir / "interrupts-itself").write_text("kill -INT $$")
+    (shell.dir / "dies-otherwise").write_text("trap 'kill -KILL $$' INT; sh -c 'echo waiting; exec sleep 1000'")
+    shell.enters("sh -c 'lock /a -- sh interrupts-itself; echo status $?'").sees("status 130")
+    shell.enters("sh -c 'lock /a -- sh dies-otherwise; echo status $?'").sees("waiting").types(CTRL_C).sees("status 137")
 
 
 def test_the_terminal_comes_back_from_a_group_that_has_ended(shell):
