@@ -47,6 +47,7 @@ def test_run_keeps_its_password_to_itself():
         (m.home / "password").write_text("filbert\n")
         assert seen(COPSE_USERNAME=LOGIN) == seen(ETCDCTL_USERNAME=LOGIN) == seen(COPSE_USERNAME=LOGIN, ETCDCTL_USERNAME=LOGIN) == []
         assert seen("-u", LOGIN, ETCDCTL_USERNAME="app:own") == ["ETCDCTL_USERNAME=app:own"]
+        assert seen("-u", LOGIN, APP_USERNAME=LOGIN) == ["APP_USERNAME=" + LOGIN]
         assert seen(COPSE_USERNAME="root", COPSE_PASSWORD_FILE="password") == ["COPSE_USERNAME=root"]
 
 

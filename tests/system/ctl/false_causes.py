@@ -11,10 +11,11 @@ import sys
 import tempfile
 
 from lib.harness import needs, wait_for
-from lib.member import PATIENT, environment
+from lib.member import PATIENT, Member, environment
 from lib.mock import Mock
 from lib.own_network import NameServer, run_in_own_network
 from lib.probes import skipped_if_refused
+from system.ctl.helpers.meddler import UNAVAILABLE, Stepper
 
 DEAD = "127.0.0.1:1"
 SHORT = ["--timeout", "300ms"]
@@ -78,6 +79,14 @@ def test_a_certificate_for_another_address():
         with Mock(lambda request: request.reply(200), tls=(certs + "/cert.pem", certs + "/key.pem")) as server:
             said = errors("--endpoints %s --ca-file %s/cert.pem get /k" % (server.url, certs), status=4)
     assert "valid for other names, not for 127.0.0.1" in said and "--ca-file" not in said, said
+
+
+def test_a_failed_read_does_not_make_the_server_too_old():
+    with Member() as m, Stepper(m) as gateway:
+        assert m.ask("PUT", "/v2/keys/d/binary?raw", b"\xff").status == 201
+        said = gateway.before("GET /v2/keys/d/?hidden", UNAVAILABLE).ctl("export", "/d", status=4).stderr
+        assert "cannot list hidden keys" not in said
+        assert "/d/binary" not in gateway.before("GET /v2/keys/d/binary", lambda: m.ctl("rm", "/d/binary")).ctl("export", "/d").stdout
 
 
 def test_localhost_without_ipv6():
