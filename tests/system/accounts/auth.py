@@ -344,6 +344,16 @@ def test_through_a_follower():
                 want(ask(s, "DELETE", "/v2/auth/" + path), 200, path)
 
 
+def test_only_a_post_checks_a_password():
+    with Member() as s:
+        path = "/v2/auth/users/al?check=true"
+        want(s.ask("PUT", path, {"user": "al", "password": "one"}), 201, "a new user")
+        for body in "{", {"user": "bo", "password": "one"}:
+            want(s.ask("POST", path, body), 400, "a check with a bad body")
+        want(s.ask("POST", path, {"user": "al", "password": "one"}), 200, "a check")
+        want(s.ask("PATCH", path, {"user": "al", "password": "one"}), 405, "another method")
+
+
 if __name__ == "__main__":
     quick_passwords.use()
     sys.exit(run())

@@ -69,6 +69,7 @@ def test_only_a_quorum_read_needs_the_other_members(_, far):
         for kind in "user", "role":
             far.ctl(kind, "list")
         assert far.try_ask("GET", "/v2/auth/users?quorum=True", timeout=0.3).status != 200
+        assert far.try_ask("POST", "/v2/auth/users/new?check=true", {"user": "new", "password": "one"}, timeout=0.3).status != 404
     finally:
         far.proxy.passes.set()
 

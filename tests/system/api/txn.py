@@ -130,6 +130,8 @@ def test_an_operation_that_erases_nothing_needs_no_value():
                              ({"then": [dict(bare, value64="")]}, 200),
                              ({"then": [dict(action="delete", key="/k"), bare]}, 200),
                              ({"then": [dict(bare, action="create")]}, 412),
+                             ({"then": [write("/k", "new"), dict(bare, key="/marker")]}, 200),
+                             ({"if": [{"key": "/k", "value": "other"}, {"key": "/dir", "exists": True}], "then": [bare]}, 412),
                              ({"if": [{"key": "/k", "exists": False}], "then": [bare]}, 412),
                              ({"if": [{"key": "/k", "value": "old"}], "then": [], "else": [bare]}, 200),
                              ({"then": [dict(bare, dir=True)]}, 200)):
