@@ -44,6 +44,7 @@ def test_only_a_refusal_to_list_the_locks_lets_the_push_go_on():
             else:
                 assert "does not spare live locks" in done.stderr and m.get("/web/old") is None
                 assert push(m, {"port": "81"}, "--delete", through=through).stderr == ""
+            assert push(m, {"port": "82"}, through=through).stderr == ""
 
 
 if __name__ == "__main__":

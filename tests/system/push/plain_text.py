@@ -27,6 +27,14 @@ def test_a_new_plain_copy_is_refused(r):
     r.ctl("push", "plain", "@/elsewhere")
 
 
+def test_only_plain_text_under_the_name_of_the_secret_is_a_copy(r):
+    write(r.home / "repo", {"db": PLAIN, "db.old": AGE, "db.new": PLAIN, "empty": "", "empty.age": AGE, "sops": SOPS, "sops.age": AGE,
+                            "tls": {"port": "443"}, "tls.age": AGE})
+    r.ctl("push", "repo", "@")
+    write(r.home, {"later": {"tls": PLAIN, "tls.age": AGE}})
+    refused(r, "@/tls would be a plain copy of the secret", "--delete", "later", "@")
+
+
 def test_a_public_layer_that_was_pushed_by_itself_can_change(r):
     r.store({"db.yaml.age": AGE})
     write(r.home / "repo", {"db.yaml": "port: 1", "db.yaml.age": AGE})
@@ -50,9 +58,17 @@ def test_a_secret_can_be_encrypted_renewed_and_deleted(r):
     for value in PLAIN, AGE, ARMORED, SOPS, AGE:
         write(r.home / "repo", {"a": "1", "secret": value})
         assert r.ctl("push", "repo", "@").stderr == "" and r.member.get(r.key + "/secret") == value
+    write(r.home / "repo", {"secret": ""})
+    r.ctl("push", "repo", "@")
     (r.home / "repo/secret").unlink()
     r.ctl("push", "--delete", "repo", "@")
     assert stored(r.member, r.key) == {"a": "1"}
+
+
+def test_text_that_only_resembles_that_of_sops_can_change(r):
+    for value in "{port: 80,type: tcp}", "Values begin with ENC[AES256_GCM, and so on", PLAIN:
+        write(r.home / "repo", {"notes": value})
+        r.ctl("push", "repo", "@")
 
 
 if __name__ == "__main__":

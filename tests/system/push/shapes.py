@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 # suites: quick address
 """shapes.py [TEST...] - push and pull make one file where a name suggests one, a directory where it suggests one, or refuse."""
+import subprocess
+
 from system.pull.helpers.machine import content
 from system.push.helpers.pushing import stored
 from system.push.helpers.work_tree import write
@@ -37,6 +39,14 @@ def test_a_document_that_stays_whole_is_checked(r):
     assert stored(r.member, r.key) == {"app.yaml": "# nothing", "empty.yaml": "# nothing"}
 
 
+def test_a_source_that_cannot_be_read_is_not_taken_as_empty(r):
+    r.store({"app.conf": "old"})
+    words = r.member.ctl_words("push", "--allow-empty", "--format", "raw", "-", r.key + "/app.conf")
+    with open(r.home / "app.conf", "wb") as write_only:
+        done = subprocess.run(words, stdin=write_only, env=r.env, capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "Bad file descriptor" in done.stderr and stored(r.member, r.key) == {"app.conf": "old"}
+
+
 def test_an_excluded_setting_is_not_stored_with_its_file(r):
     write(r.home, {"app.yaml": "port: 80\npassword: secret"})
     assert "--exclude leaves nothing out" in refusal(r, "--exclude", "password", "app.yaml", "@/app.yaml")
@@ -51,6 +61,9 @@ def test_a_split_document_stays_split_until_the_format_is_given(r):
         assert "is a directory on the server; add --format" in refusal(r, *options, "app.yaml", "@/app.yaml")
     r.ctl("push", "--format", "yaml", "app.yaml", "@/app.yaml")
     assert stored(r.member, r.key) == {"app.yaml": {"port": "81"}}
+    write(r.home, {"parts": {"app.yaml": {"port": "82"}}})
+    r.ctl("push", "parts/app.yaml", "@/app.yaml")
+    assert stored(r.member, r.key) == {"app.yaml": {"port": "82"}}
     r.ctl("push", "--format", "raw", "--delete", "app.yaml", "@/app.yaml")
     assert stored(r.member, r.key) == {"app.yaml": "port: 81"}
 

@@ -113,6 +113,18 @@ def test_the_settings_of_the_machine_are_not_used(r):
         assert message in offline(r, *LB2, status=1).stderr
 
 
+def test_options_that_exclude_each_other_are_refused(r):
+    prepare(r)
+    assert "--upcase needs --format env" in offline(r, "--from", "repo=@", "--format", "json", "--upcase", "@", status=1).stderr
+
+
+def test_a_placeholder_hides_no_error(r):
+    needs("jq")
+    prepare(r, "decrypt: touch ran\n")
+    write(r.home / "repo", {"prod.yaml": "password: '-----BEGIN AGE ENCRYPTED FILE-----'", "site": {"site.conf.jq": 'error("no " + "luck")'}})
+    assert "no luck" in offline(r, *LB2, status=6).stderr
+
+
 def test_the_longest_key_wins_and_the_server_has_the_rest(r):
     def rendered(*words):
         return json.loads(r.ctl("render", "--typed", "--format", "json", *words).stdout)

@@ -91,6 +91,9 @@ def test_host_is_the_short_name_of_the_machine(r):
 def test_a_variable_in_an_optional_layer_gets_a_warning(r):
     r.store({"base/a": "1"})
     assert "variables are not expanded" in r.warnings("--layer", "@/$HOSTNAME", "--optional", "@/$HOSTNAME", "@/base")[0]
+    r.store({"$present/b": "2"})
+    for layer in "@/missing", "@/$present":
+        r.warns([], "--layer", layer, "--optional", layer, "@/base")
 
 
 def test_host_means_the_same_on_the_command_line(r):
@@ -104,6 +107,9 @@ def test_host_means_the_same_on_the_command_line(r):
     done = r.ctl("run", "--host", "lb2", "--layer", "@/{host}/live", "@/{host}/base", "--", "sh", "-c", "echo $a $c {host}")
     assert (done.stdout, done.stderr) == ("1 3 {host}\n", "")
     assert "{host} cannot be" in r.ctl("run", "--host", "localhost", "@/{host}", "--", "true", status=1).stderr
+    for words in (("pull", "--layer", "@/{host}/live", "--layer", "@/lb2/live", "@/lb2/base", "other"),
+                  ("-u", "{host}:pw", "pull", "@/lb2/base", "other")):
+        assert "{host} cannot be" in r.ctl(*words, "--host", "localhost", status=1).stderr and not (r.home / "other").exists()
     settle(r, "host: lb2\n")
     assert "dest: {host} is not replaced" in r.ctl(*PULL, "@/{host}/t", "to-{host}").stderr and content(r.home / "to-{host}") == b"T"
 

@@ -135,6 +135,12 @@ def test_other_text_is_the_file_of_the_template(r):
         assert r.delivered(*PULL) == own
 
 
+def test_the_word_null_is_no_slip_in_a_file_of_jinja(r):
+    for _ in engines(r, ["j2"]):
+        store_files(r, ["a", "null\n"], ["b", "log null;"])
+        r.warns([], *PULL)
+
+
 def test_a_single_template_is_refused(r):
     for suffix in engines(r):
         for dest in "one", "-":
