@@ -298,6 +298,20 @@ def test_key_of_another_trial_cannot_control_the_terminal():
         assert "\x1b" not in line and r"/web/\x1b[2J" in line, line
 
 
+def test_a_gateway_that_lacks_the_route_stops_only_trials():
+    def hide_route(response):
+        return response.replace(b"200 OK", b"404 No").replace(b'{"id":', b"<html>") if b'{"id":' in response else response
+
+    with Member() as m, Relay(m.address, hide_route) as gateway, Site(m) as site:
+        pull = site.start("a", connection=("--no-sync", "--endpoints", gateway.url))
+        site.settles()
+        site.start_push("81", *ONE)
+        wait_for(lambda: gateway.count("/v2/trials"), "the machine does not ask for its trial")
+        m.put("/web/port", "82")
+        site.loads("a", "80", "82")
+        assert "Error" not in pull.text()
+
+
 def test_what_is_refused_before_a_trial():
     with Member() as m, Site(m) as site:
         assert "there are no reports in /status" in site.push("81", *ONE, status=5)[0]

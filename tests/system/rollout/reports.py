@@ -346,6 +346,22 @@ def test_heartbeat_is_quiet_and_repairs_the_report():
         site.shows("m", "current")
 
 
+def test_only_a_fresh_report_of_another_service_shows_a_shared_report():
+    def state_after(age_s, **other):
+        store(site, "m", dict(own, writer=own["writer"][::-1], **other), age_s)
+        index = m.put("/web/port", str(m.index()))
+        return wait_for(lambda: (now := site.report("m"))["index"] >= index and now["state"], "no new report")
+
+    for age_s, other, state in (None, {"key": "/db"}, "current"), (4 * 3600, {"key": "/db"}, "current"), (0, {"template": "/t"}, "failed"):
+        with Member() as m, Site(m) as site:
+            site.start("m", *RENDER, "--heartbeat", "1h")
+            site.settles()
+            own = site.report("m")
+            assert state_after(age_s, **other) == state
+            if state == "failed":
+                assert state_after(None) == "failed" and "for other keys" in site.report("m")["error"]
+
+
 def test_states_of_a_real_machine():
     with Member() as m, Site(m) as site:
         pull = site.start("m", *RENDER, *HEALTH, "--heartbeat", "300ms")
