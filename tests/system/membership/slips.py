@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shlex
+import shutil
 import socket
 import sys
 import tempfile
@@ -170,6 +171,26 @@ def test_unreadable_data_is_not_taken_for_none():
         os.symlink("member", top + "/old.copse/member")  # even root cannot read a loop
         refused = Unplaced(top=top, cwd=top).launch()
         assert refused.ended() == 2 and "old.copse has the data of an earlier run" in refused.log()
+
+
+def test_data_beside_stops_only_a_server_that_would_be_alone_in_another_directory():
+    def status(name, *others):
+        m = Unplaced("--print-config", top=top, name=name, cwd=top)
+        return m.launch(",".join([name + "=" + m.peer, *others])).ended()
+
+    with tempfile.TemporaryDirectory() as top:
+        os.makedirs(top + "/old.copse/member/wal")
+        assert (status("new"), status("old"), status("new", "other=http://127.0.0.1:1")) == (2, 0, 0)
+
+
+def test_a_member_that_has_lost_its_log_can_join_again():
+    with Cluster(2, member=Host) as c:
+        first, second = c.all
+        assert second.start().stop() == 0
+        shutil.rmtree(second.data + "/member/wal")
+        first.start().put("/k", "kept")
+        add(first, second)
+        assert second.join(first).wait_healthy().get("/k?quorum=true") == "kept" and "datadir.used_before" not in second.log()
 
 
 def test_a_client_port_in_member_add_is_named():

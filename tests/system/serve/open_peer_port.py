@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 
+from lib.cluster import Cluster
 from lib.harness import wait_for
 from lib.member import Member, copse, free_url
 from lib.own_network import run_in_own_network
@@ -29,7 +30,10 @@ def warns(scheme, host, *flags, accounts=True):
         assert server.ask("POST", "/v2/members", {"peerURLs": [free_url().replace("http", scheme)]}).status == 201
         server.put("/with-another-member")
         assert server.stop() == 0
-        return "auth.peer_port_is_open" in server.log()
+        has_warned = "auth.peer_port_is_open" in server.log()
+        server.start().put("/after-a-restart")
+        assert server.stop() == 0 and ("auth.peer_port_is_open" in server.log()) == has_warned
+        return has_warned
 
 
 def test_http():
@@ -70,12 +74,20 @@ def test_a_listen_url_without_accounts():
         with server:
             server.put("/a")
             assert warnings_in_status(server) == (["no_password"] if is_open else [])
+            assert server.ask("GET", "/v2/keys/a", headers={"Host": "kv.example"}).status == (200 if is_open else 421)
             assert server.ctl("status", status=None).stdout.count("has no password") == is_open
             if is_open:
                 server.logs("auth.disabled")
             server.enable_accounts()
             assert warnings_in_status(server) == []
             assert server.stop() == 0 and server.log().count("auth.disabled") == is_open
+
+
+def test_a_member_that_has_not_caught_up_reports_no_missing_password():
+    with Cluster(3) as c:
+        lone = c.all[0]
+        lone.launch(c.initial(), "--listen-client-urls", lone.url.replace("127.0.0.1", "0.0.0.0")).logs("server.serving")
+        assert "no_password" not in warnings_in_status(lone)
 
 
 def test_a_certificate_protects_only_if_clients_need_one_too():

@@ -173,9 +173,9 @@ def test_only_a_misspelt_variable_that_would_leave_the_server_open_stops_it():
                         ("COPSE_DEFAULT_TRUSTED_CAFILE", "COPSE_DEFAULT_TRUSTED_CA_FILE")):
         done = serve("--print-config", env={name: "x"})
         assert done.returncode == 2 and "unknown variable %s; did you mean %s?" % (name, meant) in done.stderr, done
-        assert serve("--help", env={name: "x"}).returncode == 0
+        assert serve("--help", env={name: "x"}).returncode == serve("--version", env={name: "x"}).returncode == 0
     harmless = "COPSE_DATADIR", "COPSE_SERVICE_HOST", "COPSE_AUTH_USER", "COPSE_CLIENT_CRT_FILE", "COPSE_CLIENT_CA_FILE", "ETCD_AUTH_ROOTHASH"
-    done = serve("--print-config", env={**dict.fromkeys(harmless, "x"), "COPSE_AUTH_ROOTHASH": ""})
+    done = serve("--print-config", env={**dict.fromkeys(harmless, "x"), "COPSE_AUTH_ROOTHASH": "", "COPSE_CLIENT_CERT_AUTH": "false"})
     assert done.returncode == 0, done
 
 
