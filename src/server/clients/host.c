@@ -32,8 +32,9 @@ struct span host_name(struct span host)
 
 bool host_allowed(const char *allowed, struct span name)
 {
-    /* A list of the same form as that of origins. */
-    return allowed == NULL || allowed[0] == '\0' || cors_allow_origin(allowed, name).ptr != NULL;
+    /* A list of the same form as that of origins. A name from DNS discovery ends with a dot. */
+    return allowed == NULL || allowed[0] == '\0' || cors_allow_origin(allowed, name).ptr != NULL ||
+           cors_allow_origin(allowed, span_trim_end(name, ".")).ptr != NULL;
 }
 
 /* /livez tells nothing, and a health check knows only an address. */
