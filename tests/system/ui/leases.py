@@ -53,7 +53,7 @@ def test_held_keys_are_marked_and_name_their_holder():
 def test_the_worker_of_a_job_is_not_masked():
     with Member() as server:
         server.ctl("mk", "--in-order", "/jobs", "a")
-        with subprocess.Popen(server.ctl_words("pop", "/jobs", "--", "sleep", "1000")) as worker:
+        with subprocess.Popen(server.ctl_words("pop", "--ttl", "1h", "/jobs", "--", "sleep", "1000")) as worker:
             try:
                 with Tab(server, "#/jobs") as page:
                     page.wait(MARKED + ".includes('claim')")
