@@ -105,6 +105,8 @@ static bool pass(void *ctx, uint64_t to, struct frame **f)
     from->confirms += (*f)->type == FRAME_CONFIRM;
     pthread_rwlock_rdlock(&m->lock);
     bool up = m->engine != NULL, cut = from->cut[place(m)];
+    if ((*f)->type == FRAME_FORWARD && from->forwards++ < trio.lost_forwards)
+        cut = true;
     bool out = up && !cut && engine_was_removed(m->engine, from->id);
     own_bytes(*f);
     if (up && !cut && !out) {

@@ -2,6 +2,7 @@
 #include "cluster/membership/member_table.h"
 
 #include "base/mem.h"
+#include "cluster/state/known_members.h"
 #include "test.h"
 
 #include <stdio.h>
@@ -159,4 +160,22 @@ TEST(everybody_can_be_removed_at_the_limit)
     expect(about(COMMAND_MEMBER_REMOVE, 1, NULL), MEMBER_DONE, 2);
     expect(about(COMMAND_MEMBER_REMOVE, 2, NULL), MEMBER_DONE, 2);
     ck_assert(member_was_removed(&t, 1) && member_was_removed(&t, 2));
+}
+
+/* A member that is alone takes no calls, but one that leaves must still be able to call it. */
+TEST(a_member_is_alone_only_if_nobody_is_leaving)
+{
+    struct known_members k = {0};
+    known_members_init(&k);
+    k.table.n = k.ahead.n = 1;
+    k.table.m[0].id = k.ahead.m[0].id = 1;
+    ck_assert(known_members_has_only(&k, 1) && !known_members_has_only(&k, 2));
+    k.ahead_until = 9;
+    ck_assert(known_members_has_only(&k, 1));
+    k.ahead.n_leaving = 1;
+    ck_assert(!known_members_has_only(&k, 1));
+    k.ahead.n_leaving = 0;
+    k.table.n_leaving = 1;
+    ck_assert(!known_members_has_only(&k, 1));
+    known_members_fini(&k);
 }
