@@ -109,3 +109,16 @@ TEST(a_member_that_loads_a_snapshot_does_not_look_at_the_key)
     engine.loading = true;
     write_at_once("{}");
 }
+
+TEST(a_member_that_loads_a_snapshot_refuses_a_transaction_that_may_erase)
+{
+    engine.loading = true;
+    engine.shared = false;
+    struct api_reply reply = reply_to(
+        &(struct api_request){.method = V2_M_POST,
+                              .target = SPAN("/v2/txn"),
+                              .body = SPAN("{\"then\":[{\"action\":\"set\",\"key\":\"/new\"}]}")});
+    ck_assert_int_eq(reply.status, 503);
+    ck_assert_msg(strstr(buf_cstr(&reply.body), "loading a snapshot"), "%s", buf_cstr(&reply.body));
+    api_reply_fini(&reply);
+}
