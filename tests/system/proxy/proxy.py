@@ -359,6 +359,13 @@ def test_the_search_gets_past_two_silent_urls():
         assert [len(fake.got) for fake in fakes[1:3]] == [1, 1]
 
 
+def test_a_search_that_has_found_nobody_is_repeated():
+    with waiting_at("sick", "sick", requests=()) as (p, (_, second), _):
+        second.answers(1)
+        second.state = "well"
+        wait_for(lambda: order_of(p)[0] == second.url, "the proxy stays with the sick member")
+
+
 def test_a_sick_member_is_left_for_the_next_that_is_well():
     for states, chosen in (("well", "well"), 1), (("sick", "well"), 2), (("closing", "well"), 2), (("sick", "closing"), 0):
         with waiting_at("sick", *states) as (p, fakes, _):

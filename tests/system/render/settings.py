@@ -110,6 +110,9 @@ def test_host_means_the_same_on_the_command_line(r):
     for words in (("pull", "--layer", "@/{host}/live", "--layer", "@/lb2/live", "@/lb2/base", "other"),
                   ("-u", "{host}:pw", "pull", "@/lb2/base", "other")):
         assert "{host} cannot be" in r.ctl(*words, "--host", "localhost", status=1).stderr and not (r.home / "other").exists()
+    settle(r, "key: @/lb2/t\n")
+    r.ctl("render", "--config-file", "web.yaml", "out-{host}")
+    assert content(r.home / "out-{host}") == b"T"
     settle(r, "host: lb2\n")
     assert "dest: {host} is not replaced" in r.ctl(*PULL, "@/{host}/t", "to-{host}").stderr and content(r.home / "to-{host}") == b"T"
 
