@@ -32,7 +32,7 @@ def warns(scheme, host, *flags, accounts=True):
         assert server.stop() == 0
         has_warned = "auth.peer_port_is_open" in server.log()
         server.start().put("/after-a-restart")
-        assert server.stop() == 0 and ("auth.peer_port_is_open" in server.log()) == has_warned
+        assert server.stop() == 0 and server.log().count("auth.peer_port_is_open") == 2 * has_warned
         return has_warned
 
 
