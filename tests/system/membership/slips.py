@@ -170,7 +170,10 @@ def test_unreadable_data_is_not_taken_for_none():
         os.mkdir(top + "/old.copse")
         os.symlink("member", top + "/old.copse/member")  # even root cannot read a loop
         refused = Unplaced(top=top, cwd=top).launch()
-        assert refused.ended() == 2 and "old.copse has the data of an earlier run" in refused.log()
+        assert refused.ended() == 2 and "old.copse cannot be read. It may have the data of an earlier run" in refused.log()
+        os.rename(top + "/old.copse", top + "/.app.conf.copse")  # as the state of another user's pull
+        with Unplaced(top=top, cwd=top) as m:
+            assert "other_beside" not in m.log()
 
 
 def test_data_beside_stops_only_a_server_that_would_be_alone_in_another_directory():
