@@ -24,7 +24,8 @@ def close_to_guests(m):
 def test_the_process_list_lacks_the_password():
     with Machine() as m:
         close_to_guests(m)
-        for port, words in enumerate((["-u", LOGIN, "pull"], ["pull", "--username=" + LOGIN])):
+        for port, words in enumerate((["-u", LOGIN, "pull"], ["pull", "--username=" + LOGIN], ["-u", LOGIN, "-u", LOGIN, "pull"],
+                                      ["-u", LOGIN, "pull", "-u", LOGIN, "--username=" + LOGIN])):
             (m.home / "pull.yaml").write_text("key: /web/port\ndest: dest\n")
             with Background(m.ctl_words(*words, "--watch", "--interval", "0", "--config-file", "pull.yaml"), cwd=m.home) as pull:
                 pull.says("index")
