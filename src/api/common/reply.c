@@ -6,6 +6,7 @@
 #include "base/memory/memory_advice.h"
 #include "base/proto/limits.h"
 #include "base/proto/url.h"
+#include "base/voice.h"
 #include "data/codec/render.h"
 
 #include <inttypes.h>
@@ -84,6 +85,29 @@ void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const 
     api_error(out, code, span_of(cause), index);
 }
 
+/* BODY is a JSON object. Clients of etcd compare its other fields, so those stay as they are. */
+static void add_detail(struct buf *body, struct span user, const struct grant_ask *ask)
+{
+    struct buf text = {0};
+    buf_span(&text, user);
+    buf_lit(&text, " is logged in, but lacks ");
+    if (ask->need == GRANT_ROOT) {
+        buf_lit(&text, "the role root");
+    } else if (ask->need == GRANT_BACKUP) {
+        buf_lit(&text, "permission to fetch backups");
+    } else {
+        buf_printf(&text, "permission to %s ", ask->need == GRANT_READ ? "read" : "write");
+        buf_span(&text, ask->key.len > 0 ? ask->key : SPAN("/"));
+        if (ask->recursive)
+            buf_lit(&text, " and all keys below it");
+    }
+    struct span end = span_ends(buf_as_span(body), SPAN("\n")) ? SPAN("}\n") : SPAN("}");
+    body->len -= end.len;
+    api_json_text(body, "detail", buf_as_span(&text));
+    buf_span(body, end);
+    buf_fini(&text);
+}
+
 void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask)
 {
     static const char *const rights[] = {[GRANT_ROOT] = "root",
@@ -94,6 +118,8 @@ void api_tell_lack(struct api_reply *out, const struct caller *caller, const str
 
     if (caller->kind != CALLER_USER || ask->need == GRANT_NEVER)
         return;
+    if (voice_get() == VOICE_PLAIN)
+        add_detail(&out->body, caller->user, ask);
     buf_printf(header, "X-Copse-Lacks: %s", rights[ask->need]);
     if (ask->need == GRANT_READ || ask->need == GRANT_WRITE) {
         struct span key = ask->key.len > 0 ? ask->key : SPAN("/");

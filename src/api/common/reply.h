@@ -15,8 +15,8 @@ void api_message_about(struct api_reply *out, int status, const char *before, st
 /* api_error with a short, formatted cause. */
 void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const char *fmt, ...)
     CP_PRINTF(4, 5);
-/* Adds to a refusal which right a user lacks, as in `X-Copse-Lacks: read /web/a`. The body, which
- * is etcd's, does not tell that from a wrong password. */
+/* Adds to a refusal which permission a user lacks: as `X-Copse-Lacks: read /web/a`, and in words as
+ * the field `detail`. Under the name etcd, the body does not tell that from a wrong password. */
 void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask);
 /* Replaces `out` by error 300 with status 503 and Retry-After. */
 void api_try_later(struct api_reply *out, const char *cause);
