@@ -41,7 +41,7 @@ static struct shared_past *build_large(const struct api_call *call, struct span 
                                .memory = {.budget = call->api->memory}};
     size_t room_bytes = memory_hold_room(call->api->memory);
 
-    past.tree = past_tree_new(view_version(call->view), key, index, room_bytes);
+    past.tree = past_tree_new_lasting(view_version(call->view), key, index, room_bytes);
     if (past.tree != NULL && memory_hold(&past.memory, past_tree_bytes(past.tree)) &&
         (past.pin = view_keep(call->view)) >= 0) {
         struct shared_past *kept = mem_dup(&past, sizeof(past));
@@ -61,7 +61,7 @@ struct shared_past *shared_past_take(const struct api_call *call, struct span ke
                                      struct api_result *out)
 {
     struct shared_past small = {
-        .tree = past_tree_new(view_version(call->view), key, index, MEMORY_HOLD_SMALL)};
+        .tree = past_tree_new_lasting(view_version(call->view), key, index, MEMORY_HOLD_SMALL)};
 
     if (small.tree != NULL)
         return mem_dup(&small, sizeof(small));

@@ -13,6 +13,7 @@ enum bag_kind {
     BAG_TREE,    /* a node with all below it */
     BAG_PAGES,   /* a page with all below it */
     BAG_BLOCK,   /* begins with a struct pool_block */
+    BAG_RECENT,  /* the same, but no long pin keeps it: see history/past.h */
 };
 
 struct bag_item {

@@ -10,7 +10,7 @@ import sys
 
 from lib.background import Background
 from lib.harness import run, wait_for
-from lib.member import PATIENT, Member, free_url
+from lib.member import PATIENT, Member, NamedEtcd, free_url
 from lib.paste import AWKWARD, Shell, commands_in
 from lib.ports import refusing_port
 from system.push.helpers.middlemen import behind_tls_proxy
@@ -117,7 +117,8 @@ def test_tls_and_a_password_file(shell):
 
 
 def test_history(shell):
-    with Member() as m:
+    """Such a server remembers nothing without a rule."""
+    with NamedEtcd() as m:
         said = m.ctl("history", KEY, status=4).stderr
         assert "add --keep" in said and not commands_in(said)
         shell.types("echo 1 >k")

@@ -1,6 +1,6 @@
 /* past_tree: a key, and all below it, as it was at an earlier index. The reader undoes the later
  * changes in a private copy-on-write layer over its pinned version. The cost depends on the number
- * of changes, not on the size of the tree, and no value is copied. */
+ * of changes, not on the size of the tree. */
 #pragma once
 
 #include "data/store/history/past.h"
@@ -11,6 +11,9 @@ struct past_tree;
  * Returns NULL if the tree takes more than about BYTES_MAX of memory. */
 struct past_tree *past_tree_new(const struct version *v, struct span key, uint64_t index,
                                 size_t bytes_max);
+/* The same for a long pin. That keeps no recent changes, so the tree has copies of their nodes. */
+struct past_tree *past_tree_new_lasting(const struct version *v, struct span key, uint64_t index,
+                                        size_t bytes_max);
 size_t past_tree_bytes(const struct past_tree *t);
 /* Call it before V is unpinned. NULL is fine. */
 void past_tree_free(struct past_tree *t);
