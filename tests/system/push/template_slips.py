@@ -55,7 +55,7 @@ def test_both_advised_spellings_end_the_warning_and_reach_the_template(m):
         assert status == 0 and "Warning" not in screen, screen
         return (s.home / "dest").read_text()
     assert s.warnings("v.yaml") == [OF_WORDS % ("v.yaml", "off (line 1), on (line 2)")]
-    assert delivered() == "closed, gzip on\n"
+    assert "tests it as a boolean" in m.ctl("pull", "--local-template", "t.jq", s.key, "dest", cwd=s.home, status=6).stderr
     write(s.home, {"v.yaml": 'maintenance: false\ngzip: "on"\n'})
     assert s.warnings("v.yaml") == []
     assert delivered() == "open, gzip on\n"

@@ -277,9 +277,9 @@ def test_check(r):
 def test_warnings_need_no_terminal(r):
     prepare(r)
     r.ctl("push", "repo", "@")
-    write(r.home / "repo", {"prod.yaml": "site: {debug: no}"})
+    write(r.home / "repo", {"prod.yaml": "site: {debug: 1.10}"})
     lines = offline(r, *LB2, "--host", "lb3", "--explain").stderr.splitlines()
-    assert lines[0] == "Warning: @/hosts/lb3.yaml: this optional layer is missing" and len(lines) == 2 and "no is a string" in lines[1]
+    assert lines[0] == "Warning: @/hosts/lb3.yaml: this optional layer is missing" and len(lines) == 2 and "this number as a string" in lines[1]
     r.ctl("push", "repo", "@")
     prepare(r)
     assert r.ctl("render", *LB2, "--diff").stderr == "", "the stored side has a warning that the change mends"

@@ -165,9 +165,11 @@ def test_mistakes_in_jq(r):
             r.store({"t/each.jq": text})
             r.fails(1, "[$file, NAME, TEXT] in jq", *PULL)
         r.store({"t/each.jq": r'[$file, "a", "\(.missing)\n"]'})
+        r.fails(6, "would be printed as null", *PULL)
+        r.store({"t/each.jq": '[$file, "a", (.missing | tojson)]'})
         r.fails(1, 'for the file "a", jq printed only null', *PULL)
         r.store({"t/each.jq": r'[$file, "a", "first\n\(.missing)"]'})
-        r.warns(["@/t/each.jq: line 2 of a has the word null"], *PULL)
+        r.fails(6, "would be printed as null", *PULL)
         r.fails(6, "$file is not defined", "--render", 'jq -r -f "$COPSE_TEMPLATE"', *PULL)
 
 

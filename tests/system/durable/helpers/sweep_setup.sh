@@ -64,7 +64,7 @@ repository() {
 templates() {
     mkdir -p templates/sub
     echo '"a is \(.a)"' >templates/a.conf.jq
-    echo '"b is \(.sub.b)"' >templates/sub/b.conf.jq
+    echo '"b is \(.sub.b), not null"' >templates/sub/b.conf.jq
     echo 'copied as it is' >templates/plain
     echo 'a is {{ a }}' >page.j2
 }
