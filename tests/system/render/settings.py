@@ -50,7 +50,7 @@ def test_host_is_replaced(r):
     settle(r, "layer: [@/{host}]\n")
     assert "needs quotes" in r.ctl(*PULL, status=1).stderr
     settle(r, "key: @/lb3/t\ndest: to-{host}\n")
-    assert "web.yaml:2: {host} is not replaced in this setting" in r.ctl(*PULL).stderr
+    assert "web.yaml:2: {host} is not replaced in this setting" in r.ctl(*PULL, status=1).stderr
 
 
 def test_text_without_quotes_gets_advice(r):
@@ -88,9 +88,10 @@ def test_host_is_the_short_name_of_the_machine(r):
         assert pull.ended() == 1 and '{host} cannot be "localhost"' in pull.text()
 
 
-def test_a_variable_in_an_optional_layer_gets_a_warning(r):
+def test_a_variable_in_an_optional_layer_is_refused(r):
     r.store({"base/a": "1"})
-    assert "variables are not expanded" in r.warnings("--layer", "@/$HOSTNAME", "--optional", "@/$HOSTNAME", "@/base")[0]
+    for words in [], ["--layer", "@/$HOSTNAME"], ["--live", "l=@/$HOSTNAME"]:
+        r.fails(4, "variables are not expanded, but {host} is", *words, "--optional", "@/$HOSTNAME", "@/base")
     r.store({"$present/b": "2"})
     for layer in "@/missing", "@/$present":
         r.warns([], "--layer", layer, "--optional", layer, "@/base")
@@ -114,7 +115,8 @@ def test_host_means_the_same_on_the_command_line(r):
     r.ctl("render", "--config-file", "web.yaml", "out-{host}")
     assert content(r.home / "out-{host}") == b"T"
     settle(r, "host: lb2\n")
-    assert "dest: {host} is not replaced" in r.ctl(*PULL, "@/{host}/t", "to-{host}").stderr and content(r.home / "to-{host}") == b"T"
+    assert "dest: {host} is not replaced" in r.ctl(*PULL, "@/{host}/t", "to-{host}", status=1).stderr
+    assert not (r.home / "to-{host}").exists()
 
 
 def test_host_names_the_account_on_the_command_line(_):
