@@ -31,15 +31,24 @@ def test_an_include_by_its_full_path():
                                        "\ufeffInclude %s/d/*.conf\r\n", "a\n\n\t$INCLUDE\t%s/zone", "include=%s/pool")):
             name = "abc"[number % 3]
             m.replace({"a": "1", "b": "2", "c": "3", name: line % live})
-            assert "/web/%s includes files by their full path" % name in warnings(m, "pull", *CHECK, "/web", live), line
-        check_that_only_people_are_warned(m, "pull", *CHECK, "/web", live)
-        assert "full path" in warnings(m, "pull", *CHECK, "/web", "../live")
+            assert '"/web/%s": includes files by their full path' % name in m.ctl("pull", *CHECK, "/web", live, status=6).stderr, line
+        assert "full path" in m.ctl("pull", *CHECK, "/web", "../live", status=6).stderr and not os.path.exists(live)
         assert warnings(m, "pull", "--check", "true", "/web", live) == warnings(m, "pull", "/web", live) == ""
-        with m.watch(*CHECK, dest=live) as pull:
-            pull.says("full path")
+        assert warnings(m, "pull", *CHECK, "/web", live) == "", "the files are in place, so there is nothing to check"
         os.symlink(".", m.dir + "/link")
         m.replace({"a": "include %s/link/live/b" % m.dir})
-        assert "full path" in warnings(m, "pull", "--check", "false {}", "/web", m.dir + "/link/live/", status=6)
+        assert "full path" in m.ctl("pull", *CHECK, "/web", m.dir + "/link/live/", status=6).stderr
+
+
+def test_the_way_back_may_include_by_a_full_path():
+    with Machine() as m:
+        live = m.dir + "/live"
+        words = "--health", "grep -q include %s/a" % live, "--bake", "0", "/web", live
+        m.store({"a": "include %s/b" % live})
+        m.ctl("pull", *words)
+        m.store({"a": "bad"})
+        assert "full path" not in m.ctl("pull", *CHECK, *words, status=6).stderr
+        assert (m.home / "../live/a").read_text().startswith("include")
 
 
 def test_other_full_paths_are_harmless():

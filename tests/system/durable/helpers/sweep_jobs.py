@@ -84,6 +84,7 @@ JOBS = [
     Job("pull-refuses", PULL_HEALTH, f"copse {PULL_HEALTH}; change; copse {PULL_HEALTH} || copse {PULL_HEALTH} || true", DELIVERED,
         fails=True),
     Job("pull-moves-state", "pull --state-dir state /app out", "copse pull /app out; change", DELIVERED, troubles="call"),
+    Job("pull-dry-run", "pull --dry-run --diff /app out", "copse pull /app out; change", DELIVERED),
     Job("render-jq", "render --local-template templates /app out", "templates", DELIVERED, needs=("jq",)),
     Job("render-file", "render /app/long out", "", DELIVERED, troubles="disk"),
     Job("render-refuses", "render /app out", "mkdir out; echo mine >out/mine", DELIVERED, troubles="path mode disk", fails=True),
