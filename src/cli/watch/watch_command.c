@@ -1,0 +1,78 @@
+/* The command `watch`, which prints changes. */
+#include "cli/watch/commands.h"
+#include "cli/watch/key_check.h"
+#include "cli/watch/watch.h"
+#include "client/program/program.h"
+#include "client/requests/key_request.h"
+#include "client/session/print.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+/* For a single watch, status 0 means a change, so a typed Ctrl-C must not return it. Scripts that
+ * send SIGINT themselves expect 0, as from etcdctl. */
+static void on_interrupt(int sig, siginfo_t *info, CP_UNUSED void *context)
+{
+    if (info->si_code == SI_KERNEL)
+        program_die_of(sig);
+    _exit(EXIT_FINE);
+}
+
+enum exit_status watch_run(struct session *s, const struct opts *o)
+{
+    struct waiter w = {.recursive = opts_flag(o, "recursive"),
+                       .directories = opts_flag(o, "directories"),
+                       .forever = opts_flag(o, "forever"),
+                       .next_index = wait_first_index(opts_int(o, "after-index"))};
+    int64_t wait_ns = opts_int(o, "wait");
+
+    if (opts_get(o, "wait")->set && wait_ns == 0)
+        return session_refuse("--wait must be above 0; leave it out to wait forever");
+    if (wait_ns > 0)
+        client_limit_time(&s->client, wait_ns);
+    w.stream.deadline_ns = s->client.wait_end_ns = s->client.limit_ns;
+    s->client.spreads = true;
+
+    enum exit_status status = key_begin(s, o, &w.key);
+
+    client_stop_clock(&s->client);
+    if (w.forever || session_is_etcdctl(s))
+        session_end_at_interrupt();
+    else
+        sigaction(SIGINT, &(struct sigaction){.sa_sigaction = on_interrupt, .sa_flags = SA_SIGINFO},
+                  NULL);
+    if (status == EXIT_FINE) {
+        http_end_with_reader(s->client.http);
+        w.check = key_check_start(s, &w);
+    }
+    for (bool shown = false; status == EXIT_FINE && (w.forever || !shown) && !ferror(stdout);) {
+        struct event_reply e;
+
+        status = wait_next(s, &w, &e);
+        if (status != EXIT_FINE)
+            break;
+        shown = wait_reports(&w, &e);
+        /* quirk: etcdctl prints this line even between those of JSON. */
+        if (shown && (!session_wants_json(s) || session_is_etcdctl(s)) &&
+            (w.recursive || (node_is_dir(e.node) && strcmp(s->output, "simple") == 0))) {
+            struct span key = node_text(e.node, "key");
+
+            printf("[%s] ", e.action);
+            fwrite(key.ptr, 1, key.len, stdout);
+            putchar('\n');
+            fflush(stdout);
+        }
+        if (shown)
+            print_show_event(&e, s->output);
+        event_reply_fini(&e);
+    }
+    key_check_end(w.check);
+    wait_end(s, &w);
+    if (status == EXIT_NO_CHANGE && w.forever)
+        return EXIT_FINE;
+    if (status == EXIT_NO_CHANGE)
+        fprintf(stderr, "Error:  no change of %s was seen within %.10g s\n", w.key,
+                (double)wait_ns / NS_PER_S);
+    return status;
+}
