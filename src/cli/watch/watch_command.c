@@ -3,8 +3,10 @@
 #include "cli/watch/key_check.h"
 #include "cli/watch/watch.h"
 #include "client/program/program.h"
+#include "client/requests/fetch_tree.h"
 #include "client/requests/key_request.h"
 #include "client/session/print.h"
+#include "client/tree/key_path.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -19,18 +21,34 @@ static void on_interrupt(int sig, siginfo_t *info, CP_UNUSED void *context)
     _exit(EXIT_FINE);
 }
 
+/* Whether a line with the action and the key comes before `e`. */
+static bool needs_heading(const struct session *s, const struct opts *o, const struct waiter *w,
+                          const struct event_reply *e)
+{
+    /* quirk: etcdctl prints this line even between those of JSON. */
+    if (opts_flag(o, "recursive"))
+        return !session_wants_json(s) || session_is_etcdctl(s);
+
+    struct buf key = {0};
+
+    fetch_tree_clean_key(w->key, &key);
+
+    bool is_below = key_path_is_below(node_text(e->node, "key"), buf_as_span(&key));
+
+    buf_fini(&key);
+    return (is_below || node_is_dir(e->node)) && strcmp(s->output, "simple") == 0;
+}
+
 enum exit_status watch_run(struct session *s, const struct opts *o)
 {
-    struct waiter w = {.recursive = opts_flag(o, "recursive"),
-                       .directories = opts_flag(o, "directories"),
-                       .forever = opts_flag(o, "forever"),
-                       .next_index = wait_first_index(opts_int(o, "after-index"))};
+    struct waiter w;
     int64_t wait_ns = opts_int(o, "wait");
 
     if (opts_get(o, "wait")->set && wait_ns == 0)
         return session_refuse("--wait must be above 0; leave it out to wait forever");
     if (wait_ns > 0)
         client_limit_time(&s->client, wait_ns);
+    wait_begin(s, o, opts_flag(o, "forever"), &w);
     w.stream.deadline_ns = s->client.wait_end_ns = s->client.limit_ns;
     s->client.spreads = true;
 
@@ -53,9 +71,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
         if (status != EXIT_FINE)
             break;
         shown = wait_reports(&w, &e);
-        /* quirk: etcdctl prints this line even between those of JSON. */
-        if (shown && (!session_wants_json(s) || session_is_etcdctl(s)) &&
-            (w.recursive || (node_is_dir(e.node) && strcmp(s->output, "simple") == 0))) {
+        if (shown && needs_heading(s, o, &w, &e)) {
             struct span key = node_text(e.node, "key");
 
             printf("[%s] ", e.action);

@@ -1,5 +1,6 @@
 """A server and a client that watches it, with connections that a test can break."""
 import os
+import re
 import tempfile
 from urllib.parse import urlencode
 
@@ -10,7 +11,12 @@ from lib.relay import Relay
 from system.ctl.helpers.client_rig import Api, Running
 
 COPSE = os.path.abspath(os.environ.get("COPSE", "src/copse"))
-STOPS = b'Error:  sh exited with status 1 for the action %s of "%s", so exec-watch stops. The next start repeats this change.\n'
+
+
+def stops(errors, action, key):
+    """Whether ERRORS is the line with which exec-watch stops at a change."""
+    return re.fullmatch(b'Error:  sh exited with status 1 for the action %s of "%s", so exec-watch stops. The next start repeats this change, '
+                        b"unless you add --skip [0-9a-f]{8}.\n" % (action, key), errors)
 
 
 class Bench:
@@ -37,9 +43,13 @@ class Bench:
         self.links.append(Relay(self.api.address))
         return self.links[-1]
 
-    def client(self, endpoints, *words):
+    def client(self, endpoints, *words, name="copse"):
         env = {k: v for k, v in os.environ.items() if not k.startswith(("ETCDCTL_", "COPSE_"))}
-        client = Running([COPSE, "--no-sync", "--endpoints", ",".join(endpoints)] + list(words), env, self.scratch, None)
+        program = COPSE
+        if name != "copse":
+            program = os.path.join(self.server.dir, name)
+            os.symlink(COPSE, program)
+        client = Running([program, "--no-sync", "--endpoints", ",".join(endpoints)] + list(words), env, self.scratch, None)
         self.clients.append(client)
         return client
 
