@@ -22,23 +22,30 @@ static bool read_head(const char *path, char head[static HEAD_BYTES])
     return whole;
 }
 
-int wrong_source_refuse_packed(const char *path, mode_t mode, struct err *e)
+const char *wrong_source_packer(struct span start)
 {
     static const struct {
         const char *program, *magic;
     } formats[] = {{"gzip", "\x1f\x8b"},        {"bzip2", "BZh"},
                    {"xz", "\xfd\x37zXZ"},       {"zstd", "\x28\xb5\x2f\xfd"},
                    {"lz4", "\x04\x22\x4d\x18"}, {"zip", "PK\x03\x04"}};
+    for (size_t i = 0; i < CP_COUNT(formats); i++)
+        if (span_starts(start, span_of(formats[i].magic)))
+            return formats[i].program;
+    return NULL;
+}
+
+int wrong_source_refuse_packed(const char *path, mode_t mode, struct err *e)
+{
     char head[HEAD_BYTES];
     if (!S_ISREG(mode) && !S_ISDIR(mode))
         return err_set(e, ERR_FOREIGN, "%s is a pipe or a device; save the backup in a file first",
                        path);
-    if (!read_head(path, head))
-        return 0;
-    for (size_t i = 0; i < CP_COUNT(formats); i++)
-        if (span_starts(span_make(head, sizeof(head)), span_of(formats[i].magic)))
-            return err_set(e, ERR_FOREIGN, "%s is compressed with %s; unpack it into a file first",
-                           path, formats[i].program);
+    const char *program =
+        read_head(path, head) ? wrong_source_packer(span_make(head, sizeof(head))) : NULL;
+    if (program != NULL)
+        return err_set(e, ERR_FOREIGN, "%s is compressed with %s; unpack it into a file first",
+                       path, program);
     return 0;
 }
 
