@@ -3,6 +3,7 @@
  * links, and on file systems that report no changes. */
 #include "net/tls/tls_priv.h"
 
+#include "base/buf.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -81,6 +82,13 @@ struct tls_verdict tls_verdict(struct tls *t, enum tls_file which)
 
     pthread_mutex_unlock(&t->lock);
     return v;
+}
+
+void tls_trouble(struct tls *t, struct buf *out)
+{
+    pthread_mutex_lock(&t->lock);
+    buf_span(out, span_of(t->trouble));
+    pthread_mutex_unlock(&t->lock);
 }
 
 bool tls_verdict_is_bad(const struct tls_verdict *v)
@@ -192,7 +200,9 @@ static void read_again(struct tls *t, bool is_news, bool is_due, int64_t now_s)
     struct tls_set *fresh = set_read(&t->conf, t->set, false, &e);
     bool is_other_trouble = strcmp(t->trouble, e.text) != 0;
 
+    pthread_mutex_lock(&t->lock);
     memcpy(t->trouble, e.text, sizeof(t->trouble));
+    pthread_mutex_unlock(&t->lock);
     if (fresh != NULL && (is_news || is_due || is_other_trouble))
         put_in_use(t, fresh, is_news, now_s);
     else

@@ -11,14 +11,14 @@ struct tls {
     struct tls_conf conf; /* owned strings */
     gnutls_priority_t priority;
 
-    pthread_mutex_t lock; /* only tls_refresh changes these two, so it reads them without */
+    pthread_mutex_t lock; /* only tls_refresh changes these three, so it reads them without */
     struct tls_set *set;
     struct verdicts verdicts;
+    char trouble[ERR_TEXT_BYTES]; /* see tls_trouble */
     atomic_bool was_held;
 
     /* tls_refresh only. */
     struct stat seen[TLS_FILES]; /* of the files before they were read last */
-    char trouble[ERR_TEXT_BYTES];
     unsigned warned[TLS_FILES]; /* of the expiry: see urgency() */
 
     /* Any thread: refusals are logged at most once a second. */

@@ -342,6 +342,8 @@ def test_broken_files():
         s.process.send_signal(signal.SIGHUP)
         wait_for(lambda: s.lines("tls.reload"), "a line about the broken file")
         assert shown(s) == before
+        said = s.ctl("status", status=None).stdout
+        assert "cannot load a new TLS file" in said and s.key in said and "would not start" in said, said
         shutil.copy(certs("peer")[1], s.key)  # good, but of another certificate
         s.process.send_signal(signal.SIGHUP)
         wait_for(lambda: any("does not match the certificate" in line for line in s.lines("tls.reload")),
@@ -350,6 +352,7 @@ def test_broken_files():
         shutil.copy(certs("peer")[0], s.cert)
         s.process.send_signal(signal.SIGHUP)
         wait_for(lambda: shown(s) == serial(certs("peer")[0]), "the new certificate")
+        assert "cannot load" not in s.ctl("status", status=None).stdout
 
 
 def revocation_list(authority, *how):
