@@ -165,13 +165,39 @@ def test_a_new_name_does_not_hide_the_data():
         assert "other_beside" not in log_of("m1") + log_of("m2", "--data-dir", "m2.copse")
 
 
+def test_removing_name_etcd_empties_a_server_of_that_name():
+    def value_after_start(command):
+        m.command = [command]
+        value = m.start().ask("GET", "/v2/keys/k").json.get("node", {}).get("value")
+        m.put("/k", command)
+        assert m.stop() == 0
+        return value
+
+    with tempfile.TemporaryDirectory() as top:
+        m = Unplaced(top=top, cwd=top)
+        assert [value_after_start(command) for command in ("etcd", "serve", "etcd")] == [None, "etcd", "serve"]
+        os.mkdir(top + "/default.copse")
+        assert m.launch().ended() == 2 and "default.copse or default.etcd may hold the store" in m.log()
+        os.rmdir(top + "/default.copse")
+        renamed = Unplaced(top=top, name="new", cwd=top).launch()
+        assert renamed.ended() == 2 and "default.etcd has the data of an earlier run" in renamed.log()
+        shutil.rmtree(top + "/default.etcd")
+        assert value_after_start("etcd") is None
+        shutil.rmtree(top + "/default.etcd")
+        assert [value_after_start(command) for command in ("serve", "etcd")] == [None, "serve"]
+        assert not os.path.exists(top + "/default.etcd")
+
+
 def test_unreadable_data_is_not_taken_for_none():
     with tempfile.TemporaryDirectory() as top:
         os.mkdir(top + "/old.copse")
         os.symlink("member", top + "/old.copse/member")  # even root cannot read a loop
         refused = Unplaced(top=top, cwd=top).launch()
         assert refused.ended() == 2 and "old.copse cannot be read. It may have the data of an earlier run" in refused.log()
-        os.rename(top + "/old.copse", top + "/.app.conf.copse")  # as the state of another user's pull
+        os.rename(top + "/old.copse", top + "/default.etcd")
+        refused = Unplaced(top=top, cwd=top).launch()
+        assert refused.ended() != 0 and not os.path.exists(top + "/default.copse")
+        os.rename(top + "/default.etcd", top + "/.app.conf.copse")  # as the state of another user's pull
         with Unplaced(top=top, cwd=top) as m:
             assert "other_beside" not in m.log()
 
