@@ -24,7 +24,7 @@ def install(site, host):
 
 
 def reinstall(site, member):
-    on(member.host, "systemctl disable --now copse && rm -rf /etc/copse /etc/default/copse /var/lib/copse /srv/copse-wal "
+    on(member.host, "systemctl disable --now copse && rm -rf /etc/copse /etc/default/copse /var/lib/copse* /srv/copse-wal "
        "/etc/systemd/system/copse.service.d /usr/local/bin/copse")
     install(site, member.host)
 

@@ -168,9 +168,13 @@ class Site:
             assert state[0] in ("inactive", "failed") and state[1] == "disabled", "%s is no member, but its service is %s" % (host, state)
 
     def check_that_no_member_would_found(self):
+        """A single server may start empty until it has a password."""
         for member in self.members:
             settings = on(member.host, "copse service show")
-            assert re.search(r"^(join: |initial-cluster-state: existing)", settings, re.M), settings
+            if not re.search(r"^(join: |initial-cluster-state: existing)", settings, re.M):
+                assert len(self.members) == 1, settings
+                if self.accounts:
+                    eventually(ssh(member.host, "test -f /var/lib/copse-auth/enabled"))
 
     def check_clients(self):
         value = str(time.time_ns())
