@@ -94,30 +94,5 @@ def test_an_option_may_be_overridden():
         assert warnings(m, "pull", "--config-file", "pull.yaml", "--check", "true") == ""
 
 
-def test_a_pushed_file_that_only_its_owner_may_read():
-    def save(name, mode, text="A=1\n"):
-        (m.home / name).write_text(text)
-        (m.home / name).chmod(mode)
-
-    warning = "Warning: keys have no file mode, so use pull --mode for %s\n"
-    with Machine() as m:
-        (m.home / "conf").mkdir(0o700)
-        for name, mode in ("conf/a", 0o640), ("conf/b", 0o604), ("conf/c", 0o600), ("conf/d", 0o400), ("app.env", 0o600), ("open.env", 0o644):
-            save(name, mode)
-        assert warnings(m, "push", "conf", "/conf") == warning % "private files such as /conf/c"
-        save("conf/c", 0o600, "another value")
-        assert warnings(m, "push", "conf", "/conf") == ""
-        assert warnings(m, "push", "conf/d", "/one") == warning % "private files such as /one"
-        assert warnings(m, "push", "app.env", "/split") == warning % "private files such as /split"
-        assert warnings(m, "push", "open.env", "/open") == ""
-        check_that_only_people_are_warned(m, "push", "--dry-run", "conf", "/new")
-        assert m.ctl("push", "conf", "/cron").stderr == ""
-        save("conf/a", 0o755)
-        assert warnings(m, "push", "conf/a", "/script") == warning % "executable files such as /script"
-        assert warnings(m, "push", "conf", "/both") == warning % "executable files such as /both/a and for private files such as /both/c"
-        status, screen = on_a_terminal(["sh", "-c", 'echo 1 | "$@"', "sh", *m.ctl_words("push", "--format", "raw", "/dev/stdin", "/pipe")])
-        assert status == 0 and "Warning" not in screen  # a pipe has mode 600 too
-
-
 if __name__ == "__main__":
     sys.exit(run(jobs=4))

@@ -34,7 +34,7 @@ def test_a_document_that_stays_whole_is_checked(r):
         write(r.home, {"app.yaml": text})
         said = refusal(r, "app.yaml", "@/app.yaml")
         assert error in said and "--format raw" in said
-        r.ctl("push", "--format", "raw", "app.yaml", "@/app.yaml")
+        r.ctl("push", "--format", "raw", *(() if text else ("--allow-empty",)), "app.yaml", "@/app.yaml")
     r.ctl("push", "--allow-empty", "app.yaml", "@/empty.yaml")
     assert stored(r.member, r.key) == {"app.yaml": "# nothing", "empty.yaml": "# nothing"}
 
@@ -83,7 +83,7 @@ def test_a_key_that_ends_with_a_slash_gets_no_value(r):
     r.store({"full/port": "80", "empty": {}, "value": "old"})
     for name in "full", "empty", "value", "missing":
         assert "to store the file in it, push to @/%s/a.conf;" % name in refusal(r, "--delete", "a.conf", "@/%s/" % name)
-        r.ctl("push", "--delete", "a.conf", "@/" + name)
+        r.ctl("push", "--delete", *(("--format", "raw") if name == "full" else ()), "a.conf", "@/" + name)
         assert r.member.get(r.key + "/" + name) == "new"
 
 

@@ -65,7 +65,7 @@ def test_the_bytes_are_those_of_push_and_pull(r):
     for seed in range(5):
         shutil.rmtree(r.home / "repo", ignore_errors=True)
         recipes = generate(r.home / "repo", random.Random(seed))
-        r.ctl("push", "--delete", "--follow-links", "repo", "@")
+        r.ctl("push", "--delete", "--allow-empty", "--follow-links", "repo", "@")
         for n, words in enumerate(recipes):
             pulled, rendered = r.home / ("pulled%d-%d" % (seed, n)), r.home / ("rendered%d-%d" % (seed, n))
             r.ctl("pull", *words, str(pulled))

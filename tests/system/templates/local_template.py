@@ -135,26 +135,26 @@ def test_what_an_editor_leaves_of_a_template_is_skipped(r):
     r.fails(1, "lost.jq: cannot follow the link", "--local-template", "t", "@/v")
 
 
-def test_a_lost_mode_gets_a_warning(r):
+def test_a_new_file_is_executable_or_private_if_its_template_is(r):
+    def modes(top):
+        return {name: "%o" % ((r.home / top / name).stat().st_mode & 0o777) for name in wanted}
+
     needs("jq")
     r.store({"v/x": "1"})
-    write_directory(r, {"a": "", "bin/run.jq": ".x", "z": ""})
-    (r.home / "t/bin/run.jq").chmod(0o755)
+    write_directory(r, {"a": "", "bin/run.jq": ".x", "group": "", "many.jq": '[$file, "d", "named", "text"]', "own": ""})
+    for name, mode in ("a", 0o644), ("bin/run.jq", 0o755), ("group", 0o640), ("many.jq", 0o600), ("own", 0o700):
+        (r.home / "t" / name).chmod(mode)
     words = "--local-template", "t", "@/v"
-    start = "Warning: --local-template copies no file modes, so use pull --mode "
-    script = "for executable files such as bin/run"
-    assert r.warnings(*words) == r.ctl("render", *words).stderr.splitlines() == [start + script]
-    assert r.ctl("pull", *words, "dest").stderr == ""
-    assert r.warnings("--mode", "bin/run=755", *words) == []
-    assert r.warnings("--mode", "z=600", *words) == [start + script] and (r.dest / "z").stat().st_mode & 0o777 == 0o600
-    for setting in "mode: 600", "decrypt: cat", "mode: ['z=600', 'bin/*=755']":
-        (r.home / "pull.yaml").write_text("key: %s/v\ndest: dest\nlocal-template: t\n%s" % (r.key, setting))
-        assert r.warnings("--config-file", "pull.yaml", "@/v") == [] and r.ctl("render", "--config-file", "pull.yaml").stderr == ""
-    with r.watch(*words) as pull:
-        for value in b"2", b"3":
-            r.store({"v/x": value})
-            wait_for(lambda v=value: content(r.dest / "bin/run") == v + b"\n", "no round")
-        assert pull.text().count("Warning") == 1
+    wanted = {"a": "644", "bin/run": "755", "group": "640", "d/named": "600", "own": "700"}
+    assert r.warnings(*words) == [] and r.ctl("render", *words, "rendered").stderr == ""
+    assert modes("dest") == modes("rendered") == wanted
+    (r.home / "t/a").chmod(0o700)
+    r.ctl("pull", *words, "dest")
+    assert modes("dest") == wanted, "existing files keep their modes"
+    r.ctl("pull", "--mode", "644", *words, "chosen")
+    assert set(modes("chosen").values()) == {"644"}
+    r.ctl("pull", "--local-template", "t/bin/run.jq", "@/v", "single")
+    assert (r.home / "single").stat().st_mode & 0o777 == 0o755
 
 
 def test_an_include_needs_a_directory(r):
