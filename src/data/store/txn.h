@@ -6,12 +6,14 @@
  * later in the list set or create at or below its key. These cannot fail if the delete does not. */
 #pragma once
 
+#include "base/buf.h"
 #include "base/proto/limits.h"
 #include "data/store/store.h"
 
 /* Operations of each of the two lists. */
 #define TXN_OPS_MAX           4096
 #define TXN_MESSAGE_BYTES_MAX 1024
+#define TXN_TOO_LARGE         "the values that it reads and replaces exceed %d bytes; split it"
 
 enum txn_asks {
     TXN_EXISTS = 1u << 0,
@@ -63,8 +65,8 @@ struct txn_op *txn_list_add(struct txn_list *l);
  * operation that writes a key which is or contains another. Call it when the list is complete. */
 bool txn_keys_apart(struct txn_list *l, unsigned *at);
 
-/* Whether the conditions of T hold in the version V. */
-bool txn_conditions_hold(const struct txn *t, const struct version *v);
+/* Whether the conditions of T hold in the version V. If not, CAUSE says why. */
+bool txn_conditions_hold(const struct txn *t, const struct version *v, struct buf *cause);
 /* Tests the conditions, and then whether each operation of *LIST, the one that they choose, can be
  * done. V2_OK, or the refusal with its cause in OUT. Changes nothing. */
 enum v2_code store_judge_txn(struct store *s, const struct txn *t, const struct txn_list **list,

@@ -124,7 +124,7 @@ void request_log_reply(struct request *k, const struct api_reply *r)
     k->status = r->status;
     if (log_level() == LOG_DEBUG)
         log_for_debugging(k);
-    if (conf->audit_log == NULL || !(is_write(k->method) || r->changed))
+    if (conf->audit_log == NULL || r->only_read || !(is_write(k->method) || r->changed))
         return;
     if (r->results != NULL)
         audit_results(k, r);

@@ -334,5 +334,38 @@ def test_killed():
         assert not exists(server, "/k3")
 
 
+def test_only_reading():
+    """Such a transaction answers as one in the log does, which a write in the other list forces. It is in neither log."""
+    with tempfile.NamedTemporaryFile() as audit, Member("--audit-log", audit.name) as server:
+        server.put("/d/a", "1")
+        holds, fails = [{"key": "/d/a", "value": "1"}], [{"key": "/d/a", "value": "2"}]
+        for key in "/d/a", "/d", "/", "/none/x", "/d/a/x":
+            reads = [dict(action="get", key="/d/a"), dict(action="get", key=key)]
+            assert txn(server, if_=holds, then=reads) == txn(server, if_=holds, then=reads, else_=[write("/w")])
+            assert txn(server, if_=fails, else_=reads) == txn(server, if_=fails, then=[write("/w")], else_=reads)
+        assert txn(server, if_=fails) == txn(server, if_=fails, then=[write("/w")])
+        assert txn(server, then=[dict(action="set", key="/bytes", value64="/wA=")])[0] == 200
+        before = server.ask("GET", "/v2/keys/").headers["X-Raft-Index"]
+        results = txn(server, if_=holds, then=[dict(action="get", key=key) for key in ("/d/a", "/bytes")])[1]["results"]
+        assert [result.get("value64") for result in results] == [None, "/wA="]
+        assert server.ask("GET", "/v2/keys/").headers["X-Raft-Index"] == before
+        server.put("/last")
+        wait_for(lambda: audit.seek(0) or b"/last" in audit.read(), "the last line")
+        audit.seek(0)
+        assert b"/bytes" in audit.readlines()[-2]
+
+
+def test_only_reading_shows_no_foreign_value():
+    with Member() as server:
+        server.put("/secret", "hush")
+        server.put("/r/a", "1")
+        server.enable_accounts(u=(["/r/*"], ["/secret"]))
+        own, foreign = dict(action="get", key="/r/a"), dict(action="get", key="/secret")
+        for body, status in (({"then": [own]}, 200), ({"then": [own, foreign]}, 401), ({"if": [{"key": "/secret", "value": "x"}]}, 401),
+                             ({"if": [{"key": "/r/a", "value": "x"}], "else": [foreign]}, 401)):
+            response = server.ask("POST", "/v2/txn", body, user="u:upw")
+            assert response.status == status and "hush" not in response.text
+
+
 if __name__ == "__main__":
     sys.exit(run())
