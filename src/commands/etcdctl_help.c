@@ -87,6 +87,7 @@ static const struct {
     {"backup", "wal-dir", "Path to the etcd wal dir"},
     {"backup", "backup-dir", "Path to the backup dir"},
     {"backup", "backup-wal-dir", "Path to the backup wal dir"},
+    {"backup", "with-v3", "refused: there is no v3 data"},
     {NULL, "ttl", "key time-to-live in seconds (default: 0)"},
     {NULL, "sort", "returns result in sorted order"},
     {NULL, "quorum", "require quorum for get request"},
@@ -158,6 +159,8 @@ struct ctl_command etcdctl_help_command(const struct ctl_command *group,
             copy.examples[0] = NULL;
         }
     }
+    if (c->surplus == SURPLUS_KEYS)
+        copy.arguments = "<key>";
     copy.defs = defs;
     copy.defs_count = commands_own_options(c, true, NULL, defs);
     for (size_t i = 0; i < copy.defs_count; i++)

@@ -113,7 +113,7 @@ def test_help():
     options = "\n`copse help options` lists the options for connecting, such as --endpoints.\n"
     check_all([
         Row("help", 0, "\nusage: copse ...\n  restore ", "GLOBAL OPTIONS:"),
-        Row("help get", 0, "\nusage: copse get [options] KEY\n\nexamples:\n  copse get ...\noptions:...  --min-index INDEX ..." + options,
+        Row("help get", 0, "\nusage: copse get [options] KEY...\n\nexamples:\n  copse get ...\noptions:...  --min-index INDEX ..." + options,
             "USAGE:\n   etcdctl get [command options] <key>"),
         Row("rm --help", 0, "allow KEY to be...  --force, -f ..." + options, "(if it is a directory)\n   --with-value"),
         Row("help member", 0, "\ncommands:\n  list ..." + options, "NAME:"),
@@ -135,6 +135,8 @@ def test_short_help_fits_on_a_screen():
     assert len(short.splitlines()) <= 24 and max(map(len, short.splitlines())) <= 80, short
     assert short.count("\n  copse ") == 3 and "change keys:\n  get set " in short.partition("commands that")[2], short
     assert " ".join(re.findall(r"^commands that .*\n((?:  .*\n)+)", short, re.M)).split() == re.findall(r"^  ([a-z-]+)", whole, re.M)
+    for text in short, whole:
+        assert text.count("setdir") == 1 and "\nalso, as in etcdctl: setdir updatedir rmdir cluster-health\n" in text
 
 
 def test_no_server():
@@ -145,7 +147,7 @@ def test_no_server():
         Row("member list", 2, outage, DIAL),
         Row("status", 2, REFUSED + "...\nIs the server running?", REFUSED),
         Row("cluster-health", 4, "cluster may be unhealthy: failed to list members\n" + outage, "failed to list members"),
-        Row("get", 2, outage + "..." + COUNT + "get [options] KEY\n", DIAL),
+        Row("get", 2, outage + "..." + COUNT + "get [options] KEY...\n", DIAL),
         Row("pull /app out", 2, "out: the cluster is unavailable: ..." + REFUSED, REFUSED),
         Row("--endpoints 127.0.0.1:2390 get /a", 2, "Error:  the cluster is unavailable: cannot connect to 127.0.0.1:2390: connection refused\n"),
         Row("--endpoints db.invalid:2379 get /a", 2, "cannot look up db.invalid", "dial tcp: lookup db.invalid on "),
@@ -187,7 +189,7 @@ def test_options_arguments_and_keys():
             Row("set --swap-with-index x /a 1", 1, '--swap-with-index takes a whole number, not "x"', "parse error"),
             Row("ls --recursive=yes", 1, '--recursive takes true or false, not "yes"', "invalid boolean value"),
             Row("--timeout soon get /a", 1, "Error:  --timeout takes a time such as", "parse error"),
-            Row("get", 1, COUNT + "get [options] KEY\n", "Error:  key required\n"),
+            Row("get", 1, COUNT + "get [options] KEY...\n", "Error:  key required\n"),
             Row("set /a", 1, "standard input is empty", "Error:  value required\n"),
             Row("set /a hello world", 1, "Put a value with spaces in quotes", "hello\n", 0),
             Row("exec-watch /a", 1, COUNT + "exec-watch [options] KEY", "Error:  key and command to exec required\n"),
