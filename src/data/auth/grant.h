@@ -1,6 +1,7 @@
 /* grant: whether a caller may do something. The only place where that is decided; what nobody has
- * allowed is refused. Pure. Decides as etcd 3.4 does, except that the patterns for a directory and
- * for all in it add up to a recursive read. */
+ * allowed is refused. Decides as etcd 3.4 does, except that the patterns for a directory and for
+ * all in it add up to a recursive read, and that a guest needs a star as users do, unless the
+ * server runs under the name etcd. */
 #pragma once
 
 #include "data/store/account.h"
