@@ -17,6 +17,8 @@ def w12(ctx, spec):
         one_key(s)
         js = {"Content-Type": "application/json"}
         st = rq(s.port, "PUT", "/v2/auth/users/root", '{"user":"root","password":"pw"}', headers=js)[0]
+        guest = '{"role":"guest","permissions":{"kv":{"read":["/*"],"write":["/*"]}}}'
+        rq(s.port, "PUT", "/v2/auth/roles/guest", guest, headers=js)
         st2 = rq(s.port, "PUT", "/v2/auth/enable", headers=js)[0]
         if st not in (200, 201) or st2 != 200:
             raise NA(f"user: {st}, enable: {st2}")

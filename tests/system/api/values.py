@@ -93,7 +93,7 @@ def test_a_raw_post_queues_its_body():
             assert response.status == 201 and list(response.json) == ["action", "node"] and "ttl" in response.json["node"]
             assert client.ask("GET", response.json["node"]["key"] + "?raw").body == job
         lease = server.ask("POST", "/v2/leases/lock?raw", "ttl=600&value=me", FORM)
-        assert lease.status == 201 and server.get("/lock") == "me"  # only /v2/keys takes a raw body
+        assert lease.status == 400 and server.node("/lock") is None  # only /v2/keys takes a raw body
 
 
 def test_pages_can_read_tags():
