@@ -121,6 +121,18 @@ def test_a_final_slash_reaches_no_value():
                       ("PUT", "/v2/keys/db/", "dir=true&prevExist=true&ttl=600"), ("DELETE", "/v2/keys/db/?recursive=true")])
 
 
+def test_the_history_of_a_value_needs_its_own_permission():
+    with Member() as server:
+        server.enable_accounts(eve=INSIDE, ann=(["/db*"], ["/db/*"]), bob=(["/db*"], ["/db*"]))
+        index = server.put("/db", SECRET)
+        server.put("/db", "new")
+        reads, rollback = [("GET", "/v2/history/db"), ("GET", "/v2/keys/db/?at=%d" % index)], [("POST", "/v2/history/db")]
+        refuses(server, user(server, "eve"), reads + rollback)
+        accepts(user(server, "ann"), reads)
+        refuses(server, user(server, "ann"), rollback)
+        accepts(user(server, "bob"), rollback)
+
+
 def test_a_watch_with_a_final_slash_hears_of_no_value():
     with Member() as server:
         server.enable_accounts(eve=INSIDE)
