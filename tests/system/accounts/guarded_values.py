@@ -49,10 +49,12 @@ def test_a_listing_with_an_unreadable_value_is_refused():
         server.enable_accounts(ann=(["/a", "/b", "/c"] + ["/%s/%s" % (d, n) for d in "abc" for n in "abc" if d != n], []))
         ann = user(server, "ann")
         refuses(server, ann, [("GET", "/v2/keys/" + path) for path in
-                              ("a", "b", "c", "b?prefix=b", "b?after=/b/a", "b?before=/b/c", "b?depth=1", "b?at=" + LATER)])
-        for query in "keys", "keys&raw", "depth=0", "prefix=a", "after=/b/b", "before=/b/b", "prefix=d", "keys&at=" + LATER:
+                              ("a", "b", "c", "b?prefix=b", "b?after=/b/a", "b?before=/b/c", "b?depth=1", "b?limit=2", "b?at=" + LATER)])
+        for query in "keys", "keys&raw", "depth=0", "limit=1", "prefix=a", "after=/b/b", "before=/b/b", "prefix=d", "keys&at=" + LATER:
             response = ann.ask("GET", "/v2/keys/b?" + query)
             assert response.status == 200 and SECRET not in response.text, (query, response)
+        for command in "exists", "ls":
+            server.ctl("-u", "ann:annpw", command, "/a")
         assert server.ask("DELETE", "/v2/keys/b/b").status == 200
         assert len(ann.node("/b")["nodes"]) == 3
 
