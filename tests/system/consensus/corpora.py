@@ -52,6 +52,7 @@ def play(words_of, ctl, args, failed):
     """All that is asked for, on a cluster of its own."""
     try:
         flags = ["--quorum-reads"] if words_of is requests_with_quorum_reads else []
+        flags += [] if args.etcd else ["--auth-guest", "open"]
         with Cluster(3, *flags, member=Etcd if args.etcd else Member) as g:
             g.all[0].name = "default"  # the name of a member that is given none, which a case counts on
             g.start()

@@ -141,7 +141,7 @@ def test_keys():
 
 
 def test_parameters():
-    with Member("--max-head-bytes", "65536") as s:
+    with Member("--max-head-bytes", "65536", "--ignore-parameters", "a") as s:
         path = "/v2/keys/p"
         same(s.ask("PUT", path, "a=b&" * (PARAMS - 1) + "value=v")[0], 201, "form at the limit")
         status, body = s.ask("PUT", path, "a=b&" * PARAMS + "value=v")

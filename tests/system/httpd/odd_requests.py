@@ -42,7 +42,7 @@ class Write:
         self.body = b"PUT /v2/keys/smuggled HTTP/1.1\r\nHost: a\r\n\r\n"
 
     def __bytes__(self):
-        lines = [b"%s /v2/keys%s?value=1%s %s" % (self.method, self.key.encode(), self.query, self.version), *self.headers]
+        lines = [b"%s /v2/keys%s?raw%s %s" % (self.method, self.key.encode(), self.query, self.version), *self.headers]
         if self.extension is None and not self.trailers:
             return self.line_end.join([*lines, b"Content-Length: %d" % len(self.body), b"", self.body])
         return self.line_end.join([*lines, b"Transfer-Encoding: chunked", b"", b"%x" % len(self.body) + (self.extension or b""),
@@ -55,8 +55,8 @@ def cookies(total, count):
 
 # Each makes a request take about N bytes of the connection's buffer.
 LARGE = {
-    "a query": lambda w, n: setattr(w, "query", b"&x=" + b"q" * n),
-    "parameters": lambda w, n: setattr(w, "query", b"&x=abcde" * (n // 8)),
+    "a query": lambda w, n: setattr(w, "query", b"&_=" + b"q" * n),
+    "parameters": lambda w, n: setattr(w, "query", b"&_=abcde" * (n // 8)),
     "a header": lambda w, n: w.headers.append(b"X: " + b"h" * n),
     "headers": lambda w, n: w.headers.extend([b"X: 1"] * (n // (ENTRY + 6))),
     "blanks before a value": lambda w, n: w.headers.append(b"X:" + b" " * n + b"a"),
@@ -123,7 +123,7 @@ def be_correct(url, has_keys, done):
     with connect(url) as s:
         while not done.wait(0.01):
             write = Write()
-            write.key, write.extension = "/correct" + write.key, b""
+            write.method, write.key, write.extension = b"POST", "/correct" + write.key, b""  # its response names the key
             s.sendall(bytes(write) + VERSION[:25])
             status, _, body = answer_of(s)
             assert (status, write.key.encode() in body) == ((201, True) if has_keys else (404, False)), (status, body)

@@ -14,7 +14,7 @@ from system.proxy.helpers.proxy_rig import proxy_of, replay
 
 
 def test_in_front_of_a_member():
-    with Cluster(1) as g:
+    with Cluster(1, "--auth-guest", "open") as g:
         g.all[0].name = "default"
         g.start()
         p = proxy_of(g)
@@ -22,7 +22,7 @@ def test_in_front_of_a_member():
 
 
 def test_with_each_spelling_of_a_boolean():
-    with Cluster(1) as g:
+    with Cluster(1, "--auth-guest", "open") as g:
         g.all[0].name = "default"
         g.start()
         p = proxy_of(g)
