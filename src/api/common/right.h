@@ -22,7 +22,7 @@ struct right {
     uint32_t key_bytes, user_bytes;
     enum right_claim claim;
     bool recursive, as_etcd;
-    bool hears_value; /* at the key without its final slash, which then needs its own permission */
+    bool hears_value; /* at the key without its final slash, which needs its own permission */
 };
 
 /* USER and HASH may be empty. */
