@@ -15,10 +15,12 @@ export const isDocument = text => /^\s*[[{]/.test(text) && !fault(text);
 /* The kinds of white space between the items of a document. */
 export const spacingOf = text => [...new Set(text.replace(/"(?:[^"\\]|\\.)*"/g, '0').match(/(?<=[,:])\s*|\s+/g))].sort().join();
 
-/* A warning if BEFORE is a JSON object or list and AFTER is not JSON. Otherwise ''. */
-export function jsonWarning(before, after) {
-	const reason = isDocument(before) && fault(after);
-	return reason ? `The value was valid JSON, and the new one is not: ${reason}.` : '';
+/* A warning if TEXT is not JSON, although the suffix of KEY or its value BEFORE says that it should be. Otherwise ''. */
+export function jsonWarning(key, text, before = '') {
+	const claim = isDocument(before) ? 'The value was valid JSON, and the new one is not'
+		: /\.json\s*$/i.test(key) && 'The name ends in .json, but the value is not valid JSON';
+	const reason = claim && fault(text);
+	return reason ? `${claim}: ${reason}.` : '';
 }
 
 /* One item a line. Other text stays as it is. */
