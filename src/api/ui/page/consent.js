@@ -3,8 +3,8 @@ import {ask, count, el, isSame, readValue} from './base.js';
 import {readFacts} from './tree.js';
 
 /* Cancel has the focus, because the user may still be typing. */
-export function confirmed(question, verb) {
-	const answer = ask(question, el('button.danger', verb), () => {});
+export function confirmed(question, verb, ...fields) {
+	const answer = ask(question, el('button.danger', verb), () => {}, ...fields);
 	document.querySelector('dialog:last-of-type .cancel').focus();
 	return answer;
 }
