@@ -104,6 +104,43 @@ def test_a_search_shows_no_values():
             page.wait("document.body.innerText.includes('hunter2')")
 
 
+def test_passing_over_a_key_shows_no_value():
+    def arrive(key, name):
+        page.press(key)
+        page.wait("document.querySelector('pre.value')?.textContent === 'secret-%s'" % name)
+        page.wait_text("created /" + name)
+        assert secrets(page) == ""
+
+    with Member() as server:
+        assert server.ask("PUT", "/v2/history/").status == 201
+        for name in "abc":
+            put(server, "/" + name, "secret-" + name)
+        with Tab(server) as page:
+            page.click("#filter")
+            page.type("secret")
+            page.wait("document.querySelectorAll('.row').length === 3")
+            page.press("Enter")
+            arrive("ArrowDown", "a")
+            look_at(page, "passed")
+            page.press("Enter")
+            assert secrets(page) == "a" and not page.run("!!document.querySelector('.editor')")
+            arrive("ArrowDown", "b")
+            page.click("[id='row/b']")
+            assert secrets(page) == "b"
+            arrive("End", "c")
+            page.click("[id='row/a']")
+            page.wait("document.querySelector('pre.value')?.innerText === 'secret-a'")
+            page.run("history.back()")
+            arrive("Shift", "c")
+            page.click("pre.value")
+            assert secrets(page) == "c"
+            page.click("#show-values")
+            page.press("Home")
+            page.wait("document.querySelector('pre.value')?.innerText === 'secret-a'")
+            page.press("Enter")
+            page.wait("document.activeElement.tagName === 'TEXTAREA'")
+
+
 def test_a_phone_offers_the_value_of_the_only_readable_key():
     """The user lands on that key, where a phone hides the list and its switch."""
     with Member() as server:

@@ -78,6 +78,8 @@ def test_keyboard_does_everything():
                 page.wait("!%r.includes('Right') || !!document.getElementById('row/app/config')" % key)
             page.wait_text('"host": "10.0.0.7"')
             page.press("Enter")
+            assert '"host": "10.0.0.7"' in page.text()
+            page.press("Enter")
             page.wait("document.activeElement.tagName === 'TEXTAREA'")
             page.run("document.activeElement.select()")
             page.type("[]")

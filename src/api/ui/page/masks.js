@@ -14,8 +14,20 @@ export function hideValues(hides) {
 	for (const button of document.querySelectorAll('.values-switch')) button.textContent = switchText();
 }
 
-/* A user who may read only one key lands on it. That does not count as opening it. */
-export const markLanding = hasLanded => classList.toggle('landed', hasLanded);
+/* An arrow or a login can land on a key, which does not count as opening it. The mark is in the browser's history, so that Back and a reload keep it. */
+export const showLanding = () => classList.toggle('landed', history.state === 'landed');
+
+export function landOn(key) {
+	history.replaceState('landed', '', `#${encodeURI(key)}`);
+}
+
+/* Returns whether that uncovers the value. */
+export function openLanded() {
+	const wasMasked = classList.contains('landed') && areHidden();
+	history.replaceState(null, '');
+	showLanding();
+	return wasMasked;
+}
 
 export const toggleValues = () => hideValues(!areHidden());
 
