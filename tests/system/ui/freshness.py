@@ -165,6 +165,54 @@ def test_a_tab_that_returns_reads_the_opened_key_first():
             is_live(page)
 
 
+def finds(page, names):
+    page.wait("[...document.querySelectorAll('.row .name')].map(e => e.textContent).join() === %r" % names)
+
+
+def test_a_search_finds_later_keys():
+    """Their directories have not been read, so no event brings them into the tree."""
+    with Member() as server:
+        for key in "/a/k", "/b/k", "/c/k":
+            put(server, key, "needle" if key == "/a/k" else "hay")
+        with Tab(server, expected=OUTAGE) as page:
+            page.click("#filter")
+            page.type("needle")
+            finds(page, "a/,k")
+            put(server, "/b/k", "needle")
+            finds(page, "a/,k,b/,k")
+            page.run(HIDE)
+            server.stop()
+            server.start()
+            put(server, "/c/needle", "1")
+            page.run(SHOW)
+            finds(page, "a/,k,b/,k,c/,needle")
+            page.wait("!document.getElementById('search-note').textContent")
+
+
+def test_a_slow_search_says_how_old_it_is():
+    slow_clock = """{
+        const realFetch = fetch, now = performance.now.bind(performance);
+        window.skipped = 0;
+        performance.now = () => now() + skipped;
+        window.fetch = (path, options) => (skipped += path.includes('?recursive') ? 1e6 : 0, realFetch(path, options));
+    }"""
+    with Member() as server:
+        put(server, "/a/k", "needle")
+        with Tab(server) as page:
+            is_live(page)
+            page.run(slow_clock)
+            page.click("#filter")
+            page.type("needle")
+            finds(page, "a/,k")
+            page.wait("!document.getElementById('search-note').textContent")
+            put(server, "/b/k", "needle")
+            page.wait_text("Keys have changed since.")
+            look_at(page, "old-search")
+            finds(page, "a/,k")
+            page.run("skipped += 1e8")
+            finds(page, "a/,k,b/,k")
+
+
 def test_a_large_directory_stays_whole_when_its_tab_returns():
     with Member() as server:
         put(server, "/many/first", "1")
