@@ -1,17 +1,19 @@
 #!/usr/bin/env python3
 # suites: slow
 """leases.py [TEST...] - the web page marks the keys that a program holds, and ends no lease without a warning."""
+import contextlib
 import json
 import pathlib
+import socket
 import subprocess
 import sys
 
 from lib.harness import wait_for
 from lib.member import Member
-from system.ui.helpers.tab import Tab, go, look_at, main, nodes_of, put, settle
+from system.ui.helpers.tab import HIDE, SHOW, Tab, go, look_at, main, nodes_of, put, retype, settle
 
 HOLDER = "pid 4711 on web1"
-MARKED = "[...document.querySelectorAll('.row')].filter(e => e.lastChild.textContent === 'held').map(e => e.node.key).join()"
+MARKED = "[...document.querySelectorAll('.row')].filter(e => e.lastChild.textContent.startsWith('held')).map(e => e.node.key).join()"
 
 
 def hold(server, key, value=HOLDER):
@@ -50,16 +52,86 @@ def test_held_keys_are_marked_and_name_their_holder():
             page.wait(MARKED + " === '/jobs/token' && !document.querySelector('.editor').innerText.includes('A program holds')")
 
 
-def test_the_worker_of_a_job_is_not_masked():
+@contextlib.contextmanager
+def worker_of(server, queue):
+    """Yields its name."""
+    with subprocess.Popen(server.ctl_words("pop", "--ttl", "1h", queue, "--", "sleep", "1000")) as worker:
+        try:
+            wait_for(lambda: server.read("/v2/leases")["leases"], "the claim")
+            yield "pid %d on %s" % (worker.pid, socket.gethostname())
+        finally:
+            worker.terminate()
+
+
+def add_job(server):
+    return server.ask("POST", "/v2/keys/jobs", "value=a").json["node"]["key"]
+
+
+def test_a_running_job_names_its_worker():
     with Member() as server:
-        server.ctl("mk", "--in-order", "/jobs", "a")
-        with subprocess.Popen(server.ctl_words("pop", "--ttl", "1h", "/jobs", "--", "sleep", "1000")) as worker:
-            try:
-                with Tab(server, "#/jobs") as page:
-                    page.wait(MARKED + ".includes('claim')")
-                    says(page, "#rows", "pid %d on " % worker.pid)
-            finally:
-                worker.terminate()
+        job, waiting = add_job(server), add_job(server)
+        before = server.node(job)
+        with Tab(server, "#/jobs") as page:
+            with worker_of(server, "/jobs") as worker:
+                running = "A worker is running this job: %s." % worker
+                says(page, "#rows", "held by " + worker)
+                says(page, ".values", "(held)")
+                assert page.run(MARKED) == job and "claim" not in page.run("document.querySelector('#rows').innerText + document.querySelector('.values').innerText")
+                look_at(page, "queue")
+                page.click("button.danger")
+                says(page, "dialog", "A worker is running %s: %s." % (job, worker))
+                page.press("Escape")
+                go(page, job)
+                says(page, "#panel", running + " A changed job runs a second time")
+                page.click("button.danger")
+                says(page, "dialog", running)
+                page.press("Escape")
+                page.click("button.rename")
+                retype(page, "dialog input", "/other")
+                page.press("Enter")
+                assert settle(page).startswith("A worker is running this job.")
+                page.press("Escape")
+                page.click("button.edit")
+                says(page, ".editor", running)
+                retype(page, "input.time", "1h")
+                page.activate(".editor button.main")
+                says(page, "dialog", running)
+                look_at(page, "running-job")
+                page.press("Enter")
+                assert settle(page) == "" and server.node(job) == before
+                go(page, waiting)
+                page.click("button.edit")
+                page.type("b")
+                page.activate(".editor button.main")
+                server.has(waiting, "ab")
+            page.wait(MARKED + " === ''")
+
+
+def test_a_job_that_is_claimed_during_the_edit_is_not_saved_unasked():
+    """The claim lies after the first page of the queue, and the page has not heard of it."""
+    with Member() as server:
+        job = add_job(server)
+        then = [{"action": "set", "key": "/jobs/%020d" % (1000 + n), "value": "x"} for n in range(500)]
+        assert server.ask("POST", "/v2/txn", {"then": then}).status == 200
+        with Tab(server, "#" + job) as page:
+            page.click("button.edit")
+            page.type("b")
+            page.run(HIDE)
+            with worker_of(server, "/jobs") as worker:
+                page.activate(".editor button.main")
+                assert settle(page).startswith("Not saved. A program holds %s by now." % job) and server.get(job) == "a"
+                page.run(SHOW)
+                says(page, "#rows", "held by " + worker)
+                page.activate(".editor button.main")
+                page.activate("dialog button.danger")
+                server.has(job, "ab")
+
+
+def test_a_job_that_is_set_aside_keeps_the_row_of_its_claim():
+    with Member() as server:
+        put(server, add_job(server).replace("/0", "/_copse-claim-0"), "failed", ttl=3600)
+        with Tab(server, "#/jobs") as page:
+            says(page, "#rows", "_copse-claim-")
 
 
 def test_the_holder_of_a_real_lock_is_not_masked():
@@ -121,14 +193,16 @@ def test_a_download_leaves_held_keys_out():
         put(server, "/app/port", "80")
         hold(server, "/app/locks/deploy", "%FF")
         bind(server, "/app/bound", "/app/locks/deploy")
+        put(server, "/app/job", "claimed")
+        hold(server, "/app/_copse-claim-job")
         with Tab(server, "#/app") as page:
             path = pathlib.Path(server.dir, "downloads", "app.json")
             page.browser.command("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(path.parent))
             page.click("button.download")
-            says(page, "dialog", "Downloaded app.json, without 2 keys with a lease: /app/bound, /app/locks/deploy")
+            says(page, "dialog", "Downloaded app.json, without 3 keys with a lease: /app/_copse-claim-job, /app/bound, /app/locks/deploy")
             wait_for(lambda: path.exists() and path.stat().st_size, "the download")
         other.ctl("import", str(path))
-        assert {key: node.get("value") for key, node in nodes_of(other, "/app").items()} == {"": None, "/locks": None, "/port": "80"}
+        assert {key: node.get("value") for key, node in nodes_of(other, "/app").items()} == {"": None, "/job": "claimed", "/locks": None, "/port": "80"}
 
 
 if __name__ == "__main__":

@@ -1,17 +1,22 @@
 /* The keys that last only while a program renews a lease: locks, registered services, and the keys that are bound to them.
+ * A job of a queue has no lease, but counts as held while a worker has claimed it.
  * Listings and events show them as ordinary keys, so the page reads the list of leases whenever its tree has changed. */
 import {count, el, json, readValue, refreshedSection} from './base.js';
 import {masked} from './masks.js';
-import {isWithin, revision} from './tree.js';
+import {isWithin, jobOf, revision} from './tree.js';
 
 const HOLDERS_SHOWN = 5;
 const HOLDER_LENGTH = 200;
+const JOB_WARNING = 'A changed job runs a second time, and deleting it does not stop the worker.';
 
 let known = new Map(); // the key of its lease, for each key that has one
+let claims = new Map(); // for each claimed job, the lease of its worker
 let knownRevision = -1;
 let reading = null;
 
-export const hasLease = key => known.has(key);
+const leaseOf = key => known.get(key) ?? claims.get(key)?.key;
+export const isHeld = key => Boolean(leaseOf(key));
+export const isJob = key => /\/\d{20}$/.test(key);
 
 /* By default, the value of a lock names its holder in this way, which is no secret. A claim of pop adds a random number. */
 export const namesHolder = value => /^pid \d+ on [\w.-]+(, [0-9a-f]{16})?$/.test(value);
@@ -20,11 +25,13 @@ export const namesHolder = value => /^pid \d+ on [\w.-]+(, [0-9a-f]{16})?$/.test
 export async function readLeasedKeys(top, options) {
 	const before = revision, {leases} = await json('/v2/leases', options);
 	known = new Map(leases.flatMap(lease => [lease.key, ...lease.keys].map(key => [key, lease.key])));
+	const keepWorker = (job, lease) => [job, claims.get(job)?.createdIndex === lease.createdIndex ? claims.get(job) : lease];
+	claims = new Map(leases.filter(({key}) => jobOf(key) !== key).map(lease => keepWorker(jobOf(lease.key), lease)));
 	knownRevision = before;
-	return leasedKeys(top);
+	return [...known.keys()].filter(key => isWithin(key, top));
 }
 
-const leasedKeys = top => [...known.keys()].filter(key => isWithin(key, top));
+const heldKeys = top => [...known.keys()].map(jobOf).filter(key => isWithin(key, top));
 
 /* A key gets or loses a lease only by a write, which changes the tree. After a failure, the next call tries again. */
 export async function refreshLeases() {
@@ -33,33 +40,46 @@ export async function refreshLeases() {
 }
 
 /* The value of the lease of KEY. Without it, the page still says that a program holds the key. */
-const readHolder = key => readValue(known.get(key)).then(read => read?.value.slice(0, HOLDER_LENGTH), () => '');
+const readHolder = key => readValue(leaseOf(key)).then(read => read?.value.slice(0, HOLDER_LENGTH), () => '');
+
+const withoutRandom = holder => holder.split(',')[0];
+
+/* For the row of KEY. The first call for a job begins to read its worker, which a later call returns. */
+export function heldText(key) {
+	const claim = claims.get(key);
+	if (claim) claim.reading ??= readHolder(key).then(holder => { claim.worker = namesHolder(holder) && withoutRandom(holder); });
+	return claim?.worker ? `held by ${claim.worker}` : isHeld(key) ? 'held' : '';
+}
 
 /* OPENED is the key of the panel. */
 function drawHolder(key, holder, opened) {
-	const lease = known.get(key);
-	return [`A program holds ${key === opened ? 'this key' : key}`, lease !== key && ` through the lease ${lease}`,
-		...holder ? [': ', namesHolder(holder) ? holder : masked([holder], lease === opened)] : [], '. '];
+	const lease = leaseOf(key);
+	const what = claims.has(key) ? [`A worker is running ${key === opened ? 'this job' : key}`]
+		: [`A program holds ${key === opened ? 'this key' : key}`, lease !== key && ` through the lease ${lease}`];
+	return [...what, ...holder ? [': ', namesHolder(holder) ? withoutRandom(holder) : masked([holder], lease === opened)] : [], '. '];
 }
 
-/* For the panel and the editor of KEY. Empty unless it has a lease. */
+/* For the panel and the editor of KEY. Empty unless it is held. */
 export const leaseSection = key => refreshedSection(async () => {
 	await refreshLeases();
-	return hasLease(key) && {lease: known.get(key), holder: await readHolder(key)};
-}, data => data && hasLease(key) && [el('p.ttl', ...drawHolder(key, data.holder, key),
-	data.lease === key ? 'Changing or deleting it ends the lease, which can stop that program.' : 'It is deleted when the lease ends.')]);
+	return isHeld(key) && {lease: leaseOf(key), holder: await readHolder(key)};
+}, data => data && isHeld(key) && [el('p.ttl', ...drawHolder(key, data.holder, key),
+	claims.has(key) ? JOB_WARNING
+		: data.lease === key ? 'Changing or deleting it ends the lease, which can stop that program.' : 'It is deleted when the lease ends.')]);
 
 /* For a dialog that deletes or replaces TOP. The write must first await its check(), which fails if the warning lacks a key. */
 export function leaseWarning(top) {
-	const keys = leasedKeys(top), warning = el('p.ttl', {role: 'status'});
+	const keys = heldKeys(top), warning = el('p.ttl', {role: 'status'});
 	for (const key of keys.slice(0, HOLDERS_SHOWN)) {
 		const line = warning.appendChild(el('span.holder', ...drawHolder(key, '', top)));
-		readHolder(key).then(holder => hasLease(key) && line.replaceWith(el('span.holder', ...drawHolder(key, holder, top))));
+		readHolder(key).then(holder => isHeld(key) && line.replaceWith(el('span.holder', ...drawHolder(key, holder, top))));
 	}
 	if (keys.length > HOLDERS_SHOWN) warning.append(`Programs hold ${count(keys.length - HOLDERS_SHOWN, 'more key')}. `);
-	if (keys.length > 0) warning.append('If you go on, a running job or service may stop.');
+	if (keys.some(key => !claims.has(key))) warning.append('If you go on, a running job or service may stop.');
+	else if (keys.length > 0) warning.append(JOB_WARNING);
 	warning.check = async () => {
-		const shown = new Set(keys), taken = (await readLeasedKeys(top)).find(key => !shown.has(key));
+		await readLeasedKeys(top);
+		const shown = new Set(keys), taken = heldKeys(top).find(key => !shown.has(key));
 		if (taken) throw new Error(`A program holds ${taken} by now. Cancel, and look again.`);
 	};
 	return warning;
