@@ -144,6 +144,57 @@ def test_only_what_is_permitted_is_offered():
                     wait_for(lambda: server.ask("GET", "/v2/keys/app", user="root:rootpw").status == 404, "the directory stays")
 
 
+def test_a_key_is_created_where_it_may_not_be_read():
+    with Member() as server:
+        put(server, "/drop/taken", "hunter2")
+        put(server, "/pub/k", "1")
+        server.enable_accounts(ann=([], ["/drop/*"]), bob=(["/pub/*"], ["/drop/*"]))
+        for user in "ann", "bob":
+            with Tab(server) as page:
+                page.wait_text("Log in to this server.")
+                sign_in(page, user, user + "pw")
+                page.wait("!document.querySelector('dialog')")
+                go(page, "/drop")
+                page.wait_text("Choose New to create a key in /drop/*.")
+                look_at(page, "write-only")
+                page.click("#new-key")
+                retype(page, "textarea", "one")
+                retype(page, "input.name", "/drop/taken")
+                page.press("Enter", CTRL)
+                assert settle(page).startswith("Not saved. This key already exists, and you may not read it.")
+                retype(page, "input.name", "/drop/" + user)
+                for value in "one", "two":
+                    retype(page, "textarea", value)
+                    page.press("Enter", CTRL)
+                    assert settle(page).startswith("Saved.") and server.get("/drop/" + user) == value
+                put(server, "/drop/" + user, "hunter2")
+                page.press("Enter", CTRL)
+                assert settle(page).startswith("Not saved. Somebody has changed this key")
+                assert server.get("/drop/taken") == server.get("/drop/" + user) == "hunter2" and "hunter2" not in page.text()
+
+
+def test_a_missing_permission_to_write_is_named():
+    with Member() as server:
+        for key in "/own/k", "/pub/k":
+            put(server, key, "1")
+        server.enable_accounts(ann=(["/own/*", "/pub/*"], ["/own/*"]))
+        with Tab(server) as page:
+            page.wait_text("Log in to this server.")
+            sign_in(page, "ann", "annpw")
+            page.wait_text("Values")
+            for key, title, kind in ("/own", "/own/", ""), ("/own/k", "/own/k", ""), ("/pub", "/pub/", "directory"), ("/pub/k", "/pub/k", "key"):
+                go(page, key)
+                page.wait("document.querySelector('.heading h1')?.textContent === %r" % title)
+                assert ("ann may not change this " + kind in page.text()) == bool(kind)
+            look_at(page, "read-only")
+            page.click("#new-key")
+            retype(page, "input.name", "/pub/new")
+            page.press("Enter", CTRL)
+            page.click("dialog button.cancel")
+            said = settle(page)
+            assert "ann" in said and "/pub/new" in said and "authentication" not in said
+
+
 def test_a_phone_or_tablet_shows_no_shortcuts():
     with Member() as server, Tab(server) as page:
         page.wait_text("Choose New to create the first one")

@@ -1,5 +1,6 @@
 /* Consent has its own button, and covers only what was shown. */
 import {ask, count, el, isSame, readValue} from './base.js';
+import {readable} from './rights.js';
 import {readFacts} from './tree.js';
 
 /* Cancel has the focus, because the user may still be typing. */
@@ -10,9 +11,9 @@ export function confirmed(question, verb, ...fields) {
 }
 
 /* Calls WRITE with a condition for its request, if KEY still has one of the values
- * in SEEN, where null is a missing key. Otherwise the error has the value as `now`. */
+ * in SEEN, where null is a missing key. Otherwise the error has the value as `now`, if the user may read it. */
 export async function writeIfUnchanged(key, seen, write) {
-	const now = await readValue(key);
+	const now = readable(key) ? await readValue(key) : seen[0];
 	if (!seen.some(value => isSame(now, value))) {
 		const text = seen[0] ? `Somebody has ${now ? 'changed' : 'deleted'} this key. Look at it again first.`
 			: 'This key already exists.';
@@ -20,6 +21,7 @@ export async function writeIfUnchanged(key, seen, write) {
 	}
 	return write(now ? {prevIndex: now.index} : {prevExist: false}).catch(error => {
 		if (error.status !== 412 && error.code !== 100) throw error;
+		if (!readable(key)) throw new Error(`${now ? 'Somebody has changed this key' : 'This key already exists'}, and you may not read it. To replace it, use copse set.`);
 		return writeIfUnchanged(key, seen, write); // somebody was faster
 	});
 }
