@@ -382,6 +382,22 @@ def test_a_conflict_says_what_overwrite_saves():
             assert settle(page) is None and server.get("/k") == "a and b"
 
 
+def test_the_field_follows_a_ttl_that_is_set_during_the_edit():
+    field = "document.querySelector('input.time').value"
+    with Member() as server:
+        put(server, "/k", "v")
+        with Tab(server, "#/k") as page:
+            page.click("button.edit")
+            server.ctl("update", "--refresh", "--ttl", "9000", "/k")
+            page.wait(field + ".startsWith('2 h')")
+            put(server, "/k", "v")
+            page.wait(field + " === ''")
+            retype(page, "input.time", "5h")
+            put(server, "/k", "v", ttl=9000)
+            page.run("import('./keys.js').then(keys => keys.refreshPanel())")
+            assert page.run(field) == "5h"
+
+
 def test_overwrite_leaves_the_ttl_that_the_field_shows():
     field = "document.querySelector('input.time').value"
     with Member() as server:
