@@ -12,7 +12,7 @@ import sys
 import threading
 
 from system.ui.browser import CTRL
-from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, show_short_lived
+from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, settle, show_short_lived
 
 from lib.harness import wait_for
 from lib.member import Member
@@ -157,6 +157,25 @@ def test_directories_are_deleted_by_name():
             page.press("Enter")
             page.wait_text("There is no such key.")
         assert server.ask("GET", "/v2/keys/services")[0] == 404
+
+
+def test_deleting_a_directory_asks_again_after_a_change():
+    for before, after, named in ("old", "new", "/d/_k"), ("%FE", "%FF", "/d"), ("a" * (1 << 20), "b" * (1 << 20), "/d"):
+        with Member() as server:
+            server.put("/d/_k", before)
+            with Tab(server, "#/d") as page:
+                page.click("button.danger")
+                page.wait_text("Type d to confirm.")
+                page.type("d")
+                server.put("/d/_k", after)
+                for answer in "cancel", "danger":
+                    page.activate("dialog button.danger")
+                    page.wait_text("Somebody has changed %s since you were asked. Delete /d anyway?" % named)
+                    look_at(page, "changed-directory")
+                    assert server.node("/d/_k")
+                    page.activate("dialog button." + answer, -1)
+                    assert settle(page) == ("Not deleted." if answer == "cancel" else None)
+            assert server.node("/d") is None
 
 
 def test_buttons_stay_in_place():
