@@ -53,7 +53,8 @@ class Browser:
         self.process = subprocess.Popen(
             ["bash", "-c", 'exec "$@" 3<&%d 4>&%d' % tuple(ends), "bash", find_program(), "--headless",
              "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--disable-background-networking",
-             "--disable-component-update", "--user-data-dir=" + self.dir, "--remote-debugging-pipe"],
+             "--disable-component-update", "--allow-insecure-localhost",  # it does not know the CA of a test
+             "--user-data-dir=" + self.dir, "--remote-debugging-pipe"],
             pass_fds=ends, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL, start_new_session=True)
         for end in (read_end, write_end, *ends):

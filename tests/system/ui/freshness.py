@@ -70,6 +70,23 @@ def test_a_deletion_is_undone_after_the_leader_is_lost():
                 is_live(page)
 
 
+def test_an_edit_outlasts_the_loss_of_the_leader():
+    with Cluster(3) as group:
+        group.start()
+        leader, m = group.leader(), follower_of(group)
+        m.insist("/k", "old")
+        with Tab(m, "#/k", expected=OUTAGE) as page:
+            page.click("button.edit")
+            retype(page, "textarea", "new")
+            leader.kill()
+            while page.activate(".editor button.main") or (said := settle(page)):
+                assert "no leader" in said and page.run("document.querySelector('textarea').value") == "new"
+            shows(page, "new")
+            page.wait("document.getElementById('count').textContent.startsWith('2 of 3')")
+            is_live(page)
+        assert all(other.get("/k?quorum=true") == "new" for other in group.all if other is not leader)
+
+
 def fill_anew(server, name):
     """Writes more changes than a page has seen of the data before, so that the page's index exists here too."""
     for key, value in ("/app/same", name), ("/app/" + name, "1"), ("/%s/k" % name, "1"):

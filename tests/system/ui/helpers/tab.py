@@ -46,11 +46,12 @@ def fill(server):
 
 
 class Tab:
-    """A page of SERVER, which must be without faults at the end. EXPECTED: words of those that belong to the test."""
+    """A page of SERVER, which must be without faults at the end. EXPECTED: words of those that belong to the test.
+    URL is another way to SERVER."""
 
-    def __init__(self, server, at="#/", expected=("status of 4",), **look):
+    def __init__(self, server, at="#/", expected=("status of 4",), url=None, **look):
         self.expected = expected
-        self.address = "http://127.0.0.1:%d/ui/" % server.port
+        self.address = (url or "http://127.0.0.1:%d" % server.port) + "/ui/"
         self.page = BROWSER.open(self.address + at, **look)
 
     def __enter__(self):
