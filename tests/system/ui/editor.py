@@ -124,7 +124,7 @@ def test_only_what_is_permitted_is_offered():
             put(server, key, "hunter2")
         server.enable_accounts(ann=(["/app/*", "/other/*"], []), bob=(["/app/*", "/other/*"], ["/app/*"]))
         assert list(server.read("/ui/rights")) == ["read", "index"]
-        for user, new, at_home in ("ann", "", ""), ("bob", "New,", "Upload,Delete,Undo this change,Go back to this version,"):
+        for user, new, at_home in ("ann", "", ""), ("bob", "New,", "Upload,Delete,Undo this change,"):
             with Tab(server) as page:
                 page.wait_text("Log in to this server.")
                 sign_in(page, user, user + "pw")
