@@ -114,7 +114,8 @@ static void add_patterns(struct buf *body, const struct api_call *call, bool wri
 }
 
 /* Tells callers what they may read, so that the page can lead them there. With ?write, it also
- * tells what they may change, so that the page offers nothing else. */
+ * tells what they may change, so that the page offers nothing else, and how many bytes of
+ * changes this member remembers without a rule. */
 static void rights_handle(const struct api_call *call, struct api_result *out)
 {
     if (!api_identify(call, out))
@@ -125,6 +126,7 @@ static void rights_handle(const struct api_call *call, struct api_result *out)
     if (span_eq(call->query, SPAN("write"))) {
         add_patterns(body, call, true);
         buf_printf(body, "\"root\":%s,", may_do_all(call) ? "true" : "false");
+        buf_printf(body, "\"recent\":%zu,", atomic_load(&call->api->memory->recent_bytes));
     }
     buf_lit(body, "\"index\":");
     buf_u64(body, version_index(view_version(call->view)));

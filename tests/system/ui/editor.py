@@ -133,7 +133,7 @@ def test_only_what_is_permitted_is_offered():
                 page.wait("!document.querySelector('.unchecked')")
                 assert page.run(OFFERS) == "Show values," + new + ("Download," + at_home).rstrip(",") and "hunter2" not in page.text()
                 go(page, "/other/k")
-                page.wait_text("No history is kept here")
+                page.wait_text("This member remembers changes")
                 assert page.run(OFFERS) == "Show values," + new + "Copy,Download" + (",Duplicate" if new else "")
                 if user == "bob":
                     go(page, "/app")
@@ -336,7 +336,7 @@ def test_rename_and_delete_name_the_machines_that_pull():
             for key in "/site", "/site/app.conf", "/other":
                 go(page, key)
                 page.wait("document.querySelector('#panel h1')?.textContent.replace(/\\/$/, '') === %r" % key)
-                page.wait_text("No history is kept" if key == "/other" else "Pulled by 7 machines")
+                page.wait_text("This member remembers changes" if key == "/other" else "Pulled by 7 machines")
                 for button in "rename", "danger", "duplicate":
                     page.click("button." + button)
                     if key == "/other" or button == "duplicate":

@@ -185,7 +185,7 @@ def test_buttons_stay_in_place():
         fill(server)
         for width in 390, 1200:
             with Tab(server, "#/services", width=width) as page:
-                page.wait_text("No history is kept here")
+                page.wait_text("This member remembers changes")
                 with_history = page.run(place)
                 page.run("document.querySelectorAll('.refreshed').forEach(e => e.replaceChildren())")
                 assert page.run(place) == with_history, width

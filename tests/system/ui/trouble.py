@@ -133,7 +133,7 @@ def test_a_late_frame_asks_nothing():
     with Member() as server:
         fill(server)
         with Tab(server, "#/app/motd") as page:
-            page.wait_text("No history is kept")
+            page.wait_text("This member remembers changes")
             page.run(HIDE)
             known = len(page.addresses)
             event = server.ask("PUT", "/v2/keys/app/motd", "value=%FF")[1]  # the panel reads a binary value by itself
@@ -156,7 +156,7 @@ def test_a_late_panel_asks_nothing():
                 const response = await real(path, options);
                 %s
                 return response;""" % HOLD)
-            page.wait_text("No history is kept")
+            page.wait_text("This member remembers changes")
             go(page, "/services")
             page.wait("!!window.goOn")
             page.run(HIDE)
@@ -165,7 +165,7 @@ def test_a_late_panel_asks_nothing():
             page.wait_text("4 keys")
             assert page.addresses[known:] == [], page.addresses[known:]
             page.run(SHOW)
-            page.wait_text("No history is kept")
+            page.wait_text("This member remembers changes")
 
 
 def test_refreshed_keys_count_on_out_of_sight():

@@ -15,6 +15,7 @@ let knownRevision = -1;
 let reading = null;
 
 const leaseOf = key => known.get(key) ?? claims.get(key)?.key;
+export const hasLease = key => known.has(key);
 export const isHeld = key => Boolean(leaseOf(key));
 export const isJob = key => /\/\d{20}$/.test(key);
 
