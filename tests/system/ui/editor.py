@@ -104,7 +104,7 @@ def test_the_line_end_of_a_single_line_is_marked():
             page.click("button.main")
             shows("pre.value", "db2↵")
             assert server.get("/app/host") == "db2\n"
-            shows(".diff > *", "- db2", "+ db2↵")
+            shows(".transaction:first-child .diff > *", "- db2", "+ db2↵")
             shows(".row:not(.dir) .preview", "↵", "a↵", "a b ", "db2↵", "a")
             look_at(page, "line-end")
             go(page, "/app")
