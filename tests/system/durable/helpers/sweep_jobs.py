@@ -41,6 +41,8 @@ PULL_FILE = "pull --check 'test -s {}' --reload 'cp out ../../spare/loaded' /app
 PULL_TREE = "pull --check 'test -s {}/a' --reload 'cp out/a ../../spare/loaded' /app out"
 PULL_IN_PLACE = "pull --in-place --check 'test -s out/a' /app out"
 PULL_HEALTH = "pull --health 'grep -q old out' --bake 0 /app/a out"
+EXEC_WATCH = ("exec-watch --index-file index /app -- "
+              "sh -c 'test $ETCD_WATCH_KEY != /app/stop && true >../../spare/$ETCD_WATCH_ACTION-${ETCD_WATCH_KEY##*/}'")
 DELIVERED = files("out", "out/**/*", "../../spare/loaded")
 IDS = r"\b[0-9a-f]{12,16}\b|\d+ bytes"
 
@@ -63,6 +65,7 @@ JOBS = [
     Job("export", "export /app"),
     Job("export-large", "export /large", "large | copse set /large/a", troubles="memory"),
     Job("watch", "watch --after-index 1 /app/long"),
+    Job("exec-watch", EXEC_WATCH, "fall_behind", files("../../spare/*-*"), fails=True, in_steps=True),
     Job("set", "set /app/a", "seq 9000 >value", keys, stdin="value"),
     Job("edit", "edit /app/a", "", keys, variables={"VISUAL": "sed -i s/old/new/"}),
     Job("rm", "rm /app/a", "", keys, troubles="malloc"),

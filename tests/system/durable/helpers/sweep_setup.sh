@@ -75,6 +75,21 @@ change() {
     copse rm /app/gone
 }
 
+# Leaves an index file, and later changes. The last one is of /app/stop.
+fall_behind() {
+    env copse --timeout "${PATIENCE_S}s" exec-watch --index-file index /app -- true &
+    local pid=$!
+    until [ -e index ]; do
+        kill -0 $pid
+        sleep 0.1
+    done
+    kill $pid
+    wait $pid || true
+    copse rm -r /app/sub
+    copse set /app/a 'new a'
+    copse set /app/stop 1
+}
+
 # A later init must keep the lifetime, and the line that was added by hand.
 cluster() {
     copse init prod --days 90 m1=127.0.0.1 m2=127.0.0.2 m3=127.0.0.3
