@@ -2,11 +2,13 @@
 # suites: slow
 """exec-watch says when changes have been waiting for a minute, and then still handles each of them."""
 import pathlib
+import signal
 import sys
+import time
 
 from lib.background import Background
-from lib.harness import run, wait_for
-from lib.member import Member
+from lib.harness import needs, run, wait_for
+from lib.member import Etcd, Member
 
 LAG = "have been waiting for a minute"
 
@@ -35,5 +37,32 @@ def test_one_line_names_setsid():
             assert alone.text() == "<1>\n<2>\n"
 
 
+def check_pause(m):
+    """Only a new directory waits for the first program. A minute later, a change waits for a moment."""
+    after = "--after-index=%d" % m.index()
+    m.put("/app/k", "1")
+    m.ask("PUT", "/v2/keys/app/dir", "dir=true")
+    with Background(m.ctl_words("exec-watch", after, "/app", "--", "sh", "-c", 'echo "<$ETCD_WATCH_VALUE>"; sleep 2')) as client:
+        client.says("<1>")
+        time.sleep(63)
+        client.send_signal(signal.SIGSTOP)
+        for value in "23":
+            m.put("/app/k", value)
+        client.send_signal(signal.SIGCONT)
+        client.says("<3>")
+        assert LAG not in client.text()
+
+
+def test_a_pause_is_no_lag():
+    with Member() as m:
+        check_pause(m)
+
+
+def test_a_pause_is_no_lag_in_etcd():
+    needs("etcd")
+    with Etcd() as etcd:
+        check_pause(etcd)
+
+
 if __name__ == "__main__":
-    sys.exit(run())
+    sys.exit(run(jobs=3))
