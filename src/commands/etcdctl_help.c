@@ -69,6 +69,8 @@ static const struct {
     {"mk", "in-order", "create in-order key under directory <key>"},
     {"watch", "forever", "forever watch a key until CTRL+C"},
     {"watch", "recursive", "returns all values for key and child keys"},
+    {"watch", "directories", "also report the removal of a directory"},
+    {"exec-watch", "directories", "also report the removal of a directory"},
     {"exec-watch", "index-file",
      "run one program at a time, and keep in this file how far it has come"},
     {"exec-watch", "recursive", "watch all values for key and child keys"},
