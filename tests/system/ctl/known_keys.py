@@ -242,25 +242,47 @@ def etcdctl(m, *words):
 def test_etcdctl_does_not_change():
     with Member() as m:
         after = "--after-index=%d" % m.index()
-        for key, value in ("/app/dir/k", "x" * 200000), ("/app/k", "a%00b"):
+        for key, value in ("/app/dir/k", "x" * 200000), ("/app/k", "a%00b"), ("/app/k", "caf%E9"):
             m.put(key, value)
         remove(m, "/app/dir")
         with etcdctl(m, after, "-r", "/app", "--", "sh", "-c", 'echo "<${ETCD_WATCH_VALUE-unset}>"; exec sleep 999') as client:
-            for text in "<unset>", "<a>", "is too large", "contains a NUL", "Ignored dir /app/dir change":
+            for text in "<unset>", "<a>", "<caf", "is too large", "contains a NUL", "Ignored dir /app/dir change":
                 client.says(text)
         m.put("/app/k", "stop")
         with etcdctl(m, "--index-file", m.dir + "/index", "/app/k", *SHOW) as client:
             assert client.ended() == 1 and client.text().endswith("The next start repeats this change.\n")
+        with etcdctl(m, "--help") as client:
+            client.says("also report the removal of a directory")
 
 
 def test_a_value_that_fits_no_variable_stops_the_command():
     with Member() as m:
-        for value in "x" * 200000, "a%00b":
+        for value in "x" * 200000, "a%00b", "caf%E9":
             words = "exec-watch", "--after-index=%d" % (m.put("/k", value) - 1), "/k"
             done = m.ctl(*words, "--", "echo", "ran", status=1)
             assert done.stdout == "" and "Add --no-value" in done.stderr and "--skip" not in done.stderr
             with Background(m.ctl_words(*words, "--no-value", "--", "sh", "-c", 'echo "<${ETCD_WATCH_VALUE-unset}>"')) as client:
                 client.says("<unset>")
+
+
+def test_a_replaced_byte_is_told_from_a_stored_replacement():
+    """Both in a state and in a change."""
+    with Member() as m:
+        m.put("/app/stored", "%EF%BF%BD")
+        m.put("/app/latin", "caf%E9")
+        done = fail(m)
+        assert '"/app/latin" is not UTF-8' in done.stderr
+        assert catch_up(m, *skip_of(done))[0] == ["get /app/stored"]
+        m.put("/app/stored", "%EF%BF%BD")
+        assert catch_up(m)[0] == ["set /app/stored"]
+
+
+def test_etcd_replaces_bytes_too():
+    needs("etcd")
+    with Etcd() as etcd:
+        after = "--after-index=%d" % (etcd.put("/app/latin", "caf%E9") - 1)
+        assert "is not UTF-8" in fail(etcd).stderr
+        assert "is not UTF-8" in etcd.ctl("exec-watch", after, "/app", *SHOW, status=1).stderr
 
 
 # ---- the index file ----
@@ -279,6 +301,25 @@ def test_names_outlast_a_restart():
         remove(m, "/app/late")
         overrun(m)
         assert catch_up(m)[0] == ["delete /app/gone", "delete /app/late"]
+
+
+def test_a_crash_between_the_two_files_loses_no_names():
+    with Member(*SHORT_HISTORY) as m:
+        index = pathlib.Path(m.dir, "index")
+        for name in "dir/a", "gone":
+            m.put("/app/" + name)
+        catch_up(m)
+        remove(m, "/app/dir")
+        os.mkdir(m.dir + "/index.new")
+        assert fail(m).stdout == "delete /app/dir/a\n"
+        os.rmdir(m.dir + "/index.new")
+        remove(m, "/app/gone")
+        assert catch_up(m)[0] == ["delete /app/gone"]
+        earlier = index.read_bytes()
+        m.put("/app/k")
+        for _ in range(2):  # an index file that the user puts back is no crash
+            assert catch_up(m)[0] == ["set /app/k"]
+            index.write_bytes(earlier)
 
 
 def save_as_release_2(m):
