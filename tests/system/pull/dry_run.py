@@ -64,6 +64,15 @@ def test_it_fails_where_the_delivery_would():
         assert "full path" in m.ctl("pull", *DRY, "--check", "true {}", "/web", m.dir + "/live", status=6).stderr
 
 
+def test_it_refuses_the_files_of_another_shared_pull():
+    with Machine() as m:
+        m.store({"a": "1\n"})
+        m.pull("--shared")
+        assert preview(m, "--shared") == ""
+        m.ctl("set", "/other/b", "2")
+        assert "has the files of /web" in m.ctl("pull", *DRY, "--shared", "/other", "dest", status=1).stderr
+
+
 def test_values_are_shown_only_to_those_who_ask():
     with Machine() as m:
         m.store("sesame\n")
