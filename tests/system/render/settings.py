@@ -88,6 +88,18 @@ def test_host_is_the_short_name_of_the_machine(r):
         assert pull.ended() == 1 and '{host} cannot be "localhost"' in pull.text()
 
 
+def test_a_variable_is_refused_in_what_pull_writes(r):
+    r.store({"a": "1"})
+    for line in "report: @/status/$HOSTNAME", "lock: @/locks/${GROUP}", "state-dir: $STATE_DIRECTORY":
+        settle(r, "key: @/a\ndest: out\n%s\n" % line)
+        assert "not expanded" in r.ctl(*PULL, status=1).stderr
+    settle(r, "key: @/a\ndest: out-$USER\n")
+    assert "not expanded" in r.ctl(*PULL, status=1).stderr
+    r.fails(1, "variables are not expanded, but {host} is", "--report", "@/status/$HOSTNAME", "@/a")
+    r.ctl("pull", "--report", "@/status/m$", "@/a", "$id.tsx")
+    assert content(r.home / "$id.tsx") == b"1"
+
+
 def test_a_variable_in_an_optional_layer_is_refused(r):
     r.store({"base/a": "1"})
     for words in [], ["--layer", "@/$HOSTNAME"], ["--live", "l=@/$HOSTNAME"]:
