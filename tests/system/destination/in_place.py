@@ -37,9 +37,22 @@ def test_undoing_keeps_the_files_of_others():
         m.store(FIRST)
         m.pull()
         m.replace(SECOND)
-        m.pull("--in-place", "--check", "echo >dest/new/mine; false", status=6)
-        assert content(m.dest) == {**FIRST, "new": {"mine": b"\n"}}
-        m.fails(1, "was not written by pull", "--in-place")
+        check = "echo >dest/new/mine; mkdir -p dest/log/empty; echo >dest/log/last; ln -s same dest/link; false"
+        assert "/.dest.copse/others\n" in m.pull("--in-place", "--check", check, status=6).stderr
+        assert content(m.dest) == FIRST
+        assert content(m.home / ".dest.copse/others") == {"new": {"mine": b"\n"}, "log": {"empty": {}, "last": b"\n"}, "link": None}
+        m.pull("--in-place")
+        assert content(m.dest) == SECOND
+
+
+def test_undoing_moves_no_excluded_file():
+    """The first change creates the directory, and the second finds it."""
+    with Machine() as m:
+        m.store({"a": "1"})
+        for _ in range(2):
+            m.pull("--exclude", "*.ocsp", "--check", "mkdir -p dest/d; touch dest/d/a.ocsp dest/d/log; false", status=6)
+            assert content(m.dest) == {"d": {"a.ocsp": b""}} and content(m.home / ".dest.copse/others") == {"d": {"log": b""}}
+        m.pull("--exclude", "*.ocsp")
 
 
 def changes_by_itself(mount, dest):
