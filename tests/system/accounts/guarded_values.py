@@ -55,6 +55,7 @@ def test_a_listing_with_an_unreadable_value_is_refused():
             assert response.status == 200 and SECRET not in response.text, (query, response)
         for command in "exists", "ls":
             server.ctl("-u", "ann:annpw", command, "/a")
+        assert "is a directory" in server.ctl("-u", "ann:annpw", "get", "/a", status=1).stderr
         assert server.ask("DELETE", "/v2/keys/b/b").status == 200
         assert len(ann.node("/b")["nodes"]) == 3
 
@@ -84,6 +85,21 @@ def test_each_result_of_a_transaction_is_judged_alone():
                 server.put(key, "old")
             results = user(server, "ann").ask("POST", "/v2/txn", {"then": [{"action": "delete", "key": key} for key in keys]}).json["results"]
             assert ["value" in event["prevNode"] for event in results] == [key != "/drop" for key in keys]
+
+
+def test_a_transaction_that_only_reads_obeys_the_same_rules():
+    with Member() as server:
+        server.put("/db", SECRET)
+        server.put("/own", "1")
+        server.enable_accounts(eve=(["/db/*", "/own"], ["/db"]))
+        eve, own, other = user(server, "eve"), {"action": "get", "key": "/own"}, {"action": "get", "key": "/db"}
+        refuses(server, eve, [("POST", "/v2/txn", body) for body in (
+            {"then": [own, other]}, {"then": [own], "else": [other]}, {"if": [{"key": "/db", "value": "x"}], "then": [own]})])
+        for body in then(action="get", key="/db/"), {"if": [{"key": "/db/", "value": "x"}]}, {"if": [{"key": "/db", "treeIndex": 1, "value": "x"}]}:
+            response = eve.ask("POST", "/v2/txn", body)
+            assert response.status in (400, 401) and SECRET not in response.text, (body, response)
+        assert eve.ask("POST", "/v2/txn?limit=1", {"then": [own]}).status == 400
+        accepts(eve, [("POST", "/v2/txn", {"then": [own]})])
 
 
 def test_a_writer_gets_no_value_of_a_lease():
