@@ -12,7 +12,7 @@ import sys
 import threading
 
 from system.ui.browser import CTRL
-from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, settle, show_short_lived
+from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, settle, show_short_lived, sign_in
 
 from lib.harness import wait_for
 from lib.member import Member
@@ -416,6 +416,19 @@ def test_filter_finds_only_what_may_be_read():
                 page.press(key)
             page.wait_text("one/")
             find(page, "same", "app/,ksame,one/,ksame")
+
+
+def test_a_directory_with_an_unreadable_value_shows_its_names():
+    with Member() as server:
+        for name, value in ("open", "public"), ("closed", "hunter2"):
+            put(server, "/app/" + name, value)
+        server.enable_accounts(ann=(["/app", "/app/", "/app/open"], []))
+        with Tab(server, "#/app/open") as page:
+            page.wait_text("Log in to this server.")
+            sign_in(page, "ann", "annpw")
+            page.wait_text("public")
+            page.wait("document.querySelector('[role=tree]').textContent.includes('closed')")
+            page.wait("!document.body.textContent.includes('hunter2')")
 
 
 def test_arrows_reach_every_key():
