@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { REQUEST_BYTES_MAX = 1 << 17, WORDS_MAX = 1 << 9, RUNS_MAX = 256, CONTROL_FD = STDIN_FILENO };
+enum { REQUEST_BYTES_MAX = 1 << 17, WORDS_MAX = 1 << 13, RUNS_MAX = 256, CONTROL_FD = STDIN_FILENO };
 
 /* A run, and where its status goes when it ends. */
 struct run {
