@@ -43,10 +43,11 @@ class Follower(Background):
         return self
 
     def news(self):
-        """Returns what the program has got since the last call."""
-        self.marks += 1
-        self.writer.put("/app/mark%d" % self.marks)
-        self.says("/app/mark%d\n" % self.marks)
+        """Returns what the program has got since the last call. The first mark may come in the middle of a state."""
+        for _ in range(2):
+            self.marks += 1
+            self.writer.put("/app/mark%d" % self.marks)
+            self.says("/app/mark%d\n" % self.marks)
         lines, taken = [line for line in changes(self.text()) if "/mark" not in line], self.taken
         self.taken = len(lines)
         return lines[taken:]
