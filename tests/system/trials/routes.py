@@ -142,6 +142,7 @@ def test_mistakes_are_refused(m):
     for body in {"then": good["then"]}, {"if": good["if"]}, {**good, "else": []}, {**good, "then": [{"action": "set", "key": "/gg"}]}:
         assert refusal(m.ask("POST", "/v2/trials", body)) == (400, 209), body
     assert refusal(m.ask("POST", "/v2/trials?ttl=5", good)) == (400, 209)
+    assert refusal(m.ask("DELETE", "/v2/trials/7?dryRun=true")) == (400, 209)
     assert refusal(m.ask("POST", "/v2/trials", transaction(m, "/g", ("file/below", "1")))) == (400, 104)
     with Trial(good, m) as trial:
         for text in "[", "{}", '{"machines":[1]}', '{"machines":["a"]}', '{"machines":[],"then":[]}', '{"machines":["/g/report"]}', \
