@@ -73,6 +73,16 @@ def test_the_note_follows_the_accounts():
         assert "auth.note" not in m.start().log()
 
 
+def test_a_file_that_is_no_note_stays():
+    m, note = with_note()
+    note.parent.mkdir()
+    with m:
+        assert m.stop() == 0
+        note.write_text("settings")
+        m.start().logs("is no note")
+        assert note.read_text() == "settings"
+
+
 def test_a_note_that_cannot_be_kept_stops_no_server():
     m, note = with_note()
     note.parent.write_text("no directory")
