@@ -208,7 +208,7 @@ def test_options_arguments_and_keys():
             Row("rm /d", 4, "Error:  102: Not a file (/d) [...`copse rm -r`"),
             Row("mk /d/k 2", 4, "Error:  105: Key already exists (/d/k) [...`copse set`"),
             Row("set --swap-with-value x /d/k y", 4, "Error:  101: Compare failed ([x != v]) ["),
-            Row("status", 0, "feature level", "feature level"),
+            Row("status", 0, "1 of 1 members up", "1 of 1 members up"),
             Row("--endpoints 127.0.0.1:2380 get /d/k", 4, "it may be a peer port\nGive the client port", "response is invalid json"),
         ], options=PATIENT, scene=with_key)
         check_all([
