@@ -39,7 +39,7 @@ def test_only_a_url_gets_the_variables():
         assert advice.count("has no name") == 1 and "run:" not in copse("etcdctl", "--endpoints", m.url, "member", "remove", "m2")[1]
         m.ctl(*re.search("  copse .*(member remove .*)", advice)[1].split())
         whole = m.ctl("member", "add", "m2", free_url())
-        assert whole.stdout.count("\nETCD_") == 3 and "none of these variables" in whole.stderr
+        assert whole.stdout.count("\nETCD_") == 3 and "variables are for tools that were made for etcd" in whole.stderr
 
 
 def test_only_a_server_that_could_found_again_gets_a_note():
