@@ -43,10 +43,10 @@ def the_guide_works_as_typed():
 
 def ops_is_set_up_from_the_pages_that_the_guide_names():
     manual = Manual()
-    account, timer_settings, start = (step.blocks[0].command for step in manual.steps("backup-timer"))
+    account, timer_settings, place, start = (step.blocks[0].command for step in manual.steps("backup-timer"))
     for command in account, timer_settings:
         sh(command.replace("ssh 10.0.0.1", "ssh ops"))
-    on("ops", "set -e\n" + start)
+    on("ops", "set -e\n" + place + start)
     settings = re.search(r"^## Set up Prometheus\n.*?```yaml\n(.*?)```", manual.pages["monitor.md"], re.M | re.S)[1]
     write("ops", "/etc/prometheus/prometheus.yml", settings.replace("10.0.0.1:9100", "localhost:9100"))
 

@@ -18,17 +18,14 @@ def has_section(page, title):
 
 
 def named_in_c(source):
-    """Returns the title and the page of each. Where %s stands for the title, the strings among the arguments are taken."""
+    """Returns the title and the page of each."""
     joined = re.sub(r'(?<!\\)"[\s\\]*\n\s*"', "", source).replace("\\n", " ")
-    named = re.findall(r"""(?:\\"| '|[Ss]ee )([A-Z][\w ',?-]+?)(?:\\"|')? in (?:doc/)?([\w-]+\.md)""", joined)
-    for page, arguments in re.findall(r'\\"%s\\" in ([\w-]+\.md)[^"]*"([^;]*);', joined):
-        named += [(title, page) for title in re.findall(r'"([A-Z][^"]+)"', arguments)]
-    return named
+    return re.findall(r"""(?:\\"| '|[Ss]ee )([A-Z][\w ',?-]+?)(?:\\"|')? in (?:doc/)?([\w-]+\.md)""", joined)
 
 
 def test_the_sections_that_messages_name_exist():
     named = {pair for path in TOP.glob("src/**/*.[ch]") for pair in named_in_c(path.read_text(encoding="utf-8"))}
-    assert {"Begin again", "Copy a member's files", "Repair without systemd", "Restore a backup"} <= dict(named).keys()
+    assert {"Begin again", "Copy a member's files", "Without systemd", "Restore"} <= dict(named).keys()
     assert [(title, page) for title, page in named if not has_section(page, title)] == []
 
 

@@ -20,12 +20,6 @@ struct buf *chain_add(struct chain *c, const char *text)
     return &c->lines;
 }
 
-void chain_only_if(struct chain *c, const char *variable)
-{
-    buf_printf(chain_add(c, "test "), "\"${%s-}\" = yes", variable);
-    c->condition = variable;
-}
-
 void chain_add_url(struct chain *c, const struct planned_member *m, enum member_port port)
 {
     buf_lit(&c->lines, " '");
@@ -42,7 +36,7 @@ struct buf *chain_ask(struct chain *c, const struct planned_member *m)
 
 void chain_start(struct chain *c, const struct planned_member *m)
 {
-    chain_on_host(c, m, "systemctl enable --now copse");
+    chain_on_host(c, m, "restart");
     if (chain_is_service(c, m))
         return;
     settings_path(chain_add(c, "(cd "), c->dir, "", m->name);
@@ -50,25 +44,32 @@ void chain_start(struct chain *c, const struct planned_member *m)
     c->has_manual_step = true;
 }
 
-/* Without -n, ssh would swallow the rest of a script that is piped into a shell. SUDO stays unset
- * for root, whose host may have no sudo. */
-void chain_on_host(struct chain *c, const struct planned_member *m, const char *command)
+/* With -t, sudo has a terminal at which it can ask for its password. */
+static void add_service_command(struct chain *c, const struct planned_member *m, const char *words)
 {
-    char quote = strchr(command, '\'') != NULL ? '"' : '\'';
+    const char *quote = strchr(words, '\'') != NULL ? "\"" : "";
 
-    if (chain_is_service(c, m))
-        buf_printf(chain_add(c, "ssh -n "), "%s ${SUDO-} %c%s%c", m->at.host, quote, command,
-                   quote);
+    buf_printf(&c->lines, "ssh -t %s %scopse service %s%s", m->at.host, quote, words, quote);
 }
 
+void chain_on_host(struct chain *c, const struct planned_member *m, const char *words)
+{
+    if (!chain_is_service(c, m))
+        return;
+    chain_add(c, "");
+    add_service_command(c, m, words);
+}
+
+/* The installation deletes what was received, so both are one line, which is repeated whole. */
 void chain_install(struct chain *c, const struct planned_member *m, const char *files,
                    const char *options)
 {
     if (!chain_is_service(c, m))
         return;
     settings_path(chain_add(c, "tar -chf - -C "), c->dir, "", m->name);
-    buf_printf(&c->lines, " %s | ssh %s ${SUDO-} 'copse service install%s'", files, m->at.host,
-               options);
+    buf_printf(&c->lines, " %s | ssh %s copse service receive && ", files, m->at.host);
+    add_service_command(c, m, "install --received");
+    buf_span(&c->lines, span_of(options));
 }
 
 void chain_by_hand(struct chain *c, const struct planned_member *m, const char *task)
@@ -79,16 +80,7 @@ void chain_by_hand(struct chain *c, const struct planned_member *m, const char *
     c->has_manual_step = true;
 }
 
-/* A script with set -e stops only if the last command of a list fails, so that command must run
- * after every failure. */
-static void add_end(const struct chain *c, struct buf *out)
-{
-    if (c->condition != NULL)
-        buf_printf(out, " || test \"${%s-}\" != yes", c->condition);
-    else
-        buf_lit(out, " || false");
-}
-
+/* A script with set -e stops only if the last command of a list fails, so `false` ends the list. */
 void chain_flush(struct chain *c, struct buf *out)
 {
     if (c->lines.len == 0)
@@ -98,18 +90,15 @@ void chain_flush(struct chain *c, struct buf *out)
                      "command fails:\n\n");
     else
         buf_lit(out, "Paste these commands together into bash, zsh or sh. If one fails, correct "
-                     "the cause, and go on from that command in the same shell:\n\n");
+                     "the cause, and go on from its line in the same shell:\n\n");
     for (struct span rest = span_from(buf_as_span(&c->lines), 1); rest.len > 0;) {
         struct span line = span_cut(&rest, '\0');
 
         buf_printf(out, "  %.*s", (int)line.len, line.ptr);
-        if (!c->has_manual_step && rest.len > 0)
-            buf_lit(out, " &&");
-        else if (!c->has_manual_step)
-            add_end(c, out);
+        if (!c->has_manual_step)
+            buf_span(out, span_of(rest.len > 0 ? " &&" : " || false"));
         buf_char(out, '\n');
     }
     buf_fini(&c->lines);
-    c->condition = NULL;
     c->has_manual_step = false;
 }

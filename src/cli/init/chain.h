@@ -11,7 +11,6 @@ struct chain {
     const char *dir;                   /* init's directory */
     const struct member_list *members; /* after the change */
     struct buf lines;                  /* each begins with a zero byte */
-    const char *condition;             /* the variable of chain_only_if, or NULL */
     bool has_manual_step;
 };
 
@@ -20,17 +19,15 @@ bool chain_is_service(const struct chain *c, const struct planned_member *m);
 
 /* Begins a line with `text`, and returns the buffer to which the caller may append the rest. */
 struct buf *chain_add(struct chain *c, const char *text);
-/* Begins a chain that runs only if this variable of the shell is "yes". */
-void chain_only_if(struct chain *c, const char *variable);
 /* Appends a space and the member's URL to the last line. */
 void chain_add_url(struct chain *c, const struct planned_member *m, enum member_port port);
 /* Begins a command that goes only to this member. */
 struct buf *chain_ask(struct chain *c, const struct planned_member *m);
 void chain_start(struct chain *c, const struct planned_member *m);
 
-/* Runs one program as root, if the member is a service. If `command` has single quotes, it must be
- * safe in double ones. */
-void chain_on_host(struct chain *c, const struct planned_member *m, const char *command);
+/* Runs `copse service` with these words, if the member is a service. If they have single quotes,
+ * they must be safe in double ones. */
+void chain_on_host(struct chain *c, const struct planned_member *m, const char *words);
 /* Sends these files of its directory to `copse service install`, if the member is a service.
  * `options` is empty or begins with a space. */
 void chain_install(struct chain *c, const struct planned_member *m, const char *files,

@@ -42,3 +42,5 @@ struct buf *folder_plan(struct folder *f, const char *subfolder, const char *nam
                         enum file_kind kind);
 /* Writes all in the order planned. If a file cannot be written, it removes what it has created. */
 int folder_write(const struct folder *f, struct err *e) CP_MUST_CHECK;
+/* Appends the checksum that folder_checksum gives a file with these bytes. */
+void folder_add_checksum(struct buf *out, struct span bytes);

@@ -1,7 +1,11 @@
 #include "service/install/archive.h"
 
+#include "base/file.h"
+
+#include <errno.h>
 #include <stdint.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #define BLOCK_BYTES ((size_t)512)
 #define END_BYTES   (2 * BLOCK_BYTES) /* of zeros */
@@ -65,4 +69,21 @@ int archive_check(struct span bytes, struct err *e)
     if (bytes.len < END_BYTES || !is_all_zeros(bytes))
         return err_set(e, ERR_MALFORMED, "the input is cut off or damaged");
     return 0;
+}
+
+int archive_explain_read(int rv, struct err *e)
+{
+    if (rv == -EFBIG)
+        return err_set(e, rv, "the input is larger than %zu MiB", ARCHIVE_MAX_BYTES >> 20);
+    return err_sys(e, -rv, "read the input");
+}
+
+int archive_read_input(struct buf *out, struct err *e)
+{
+    if (isatty(STDIN_FILENO))
+        return err_set(e, ERR_USAGE, "the input is a terminal");
+
+    int rv = file_read_fd(STDIN_FILENO, ARCHIVE_MAX_BYTES, out);
+
+    return rv == 0 ? archive_check(buf_as_span(out), e) : archive_explain_read(rv, e);
 }

@@ -4,8 +4,7 @@
 #include "service/host.h"
 #include "service/install/replace.h"
 
-#define MEMBER_FILES_MAX       256 /* directories count too */
-#define MEMBER_FILES_MAX_BYTES ((size_t)4 << 20)
+#define MEMBER_FILES_MAX 256 /* directories count too */
 /* For the unpacked input and its trial. It is in memory, and only root can enter it. */
 #define MEMBER_FILES_WORK_DIR HELPER_DIR "/install"
 

@@ -1,10 +1,10 @@
-"""The procedures of doc/operate.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
+"""The procedures of doc/operate.md, doc/by-hand.md and doc/proxy.md. For a cluster from `copse init`, most are the commands that init prints."""
 import copy
 import re
 
-from booted.helpers.systemd_machines import eventually, on, sh, ssh, write
-from booted.procedures.site import ADMIN, MACHINE, SUDO_USER, Member
-from booted.procedures.steps import Printed, Steps, address_of, job, procedure
+from booted.helpers.systemd_machines import attempt, eventually, mark_this_boot, on, sh, ssh, write
+from booted.procedures.site import ADMIN, MACHINE, SUDO_PASSWORD, SUDO_USER, Member
+from booted.procedures.steps import WITH_SUDO, Printed, Steps, address_of, job, procedure, type_here
 
 
 def as_member(host):
@@ -41,16 +41,19 @@ def reuse(site, host):
         steps.type()
 
 
-def add_user_with_sudo(host):
-    on(host, "useradd -m {0} && cp -r .ssh ~{0}/ && chown -R {0} ~{0} && echo '{0} ALL=NOPASSWD: ALL' >/etc/sudoers.d/{0}".format(SUDO_USER))
+def add_user_with_sudo(site, host):
+    """Its sudo does not find copse, as on some systems, and remembers no password."""
+    rule = "Defaults secure_path=/usr/sbin:/usr/bin:/sbin:/bin, timestamp_timeout=0\n%s ALL=%s ALL\n" % (SUDO_USER, "" if site.sudo_asks else "NOPASSWD:")
+    on(host, "useradd -m {0} && cp -r .ssh ~{0}/ && chown -R {0} ~{0} && echo {0}:{1} | chpasswd".format(SUDO_USER, SUDO_PASSWORD))
+    write(host, "/etc/sudoers.d/" + SUDO_USER, rule)
 
 
 def set_up(site, kind):
     sh("cp /mnt/copse.tar.gz . && tar -x -f copse.tar.gz -C /usr/local --strip-components=1")
     for host in MACHINE, *site.servers:
-        install(site, host)
         if site.uses_sudo:
-            add_user_with_sudo(host)
+            add_user_with_sudo(site, host)
+        install(site, host)
     if kind == "discovery":
         discover(site)
     elif kind == "urls":
@@ -119,7 +122,7 @@ def give_settings(site, member, old_host=None, names_all=False):
     if addresses have changed."""
     with Steps(site, "give-settings") as steps:
         steps.cast(m3=member, texts={"10.0.9.3": old_host or ""},
-                   conditions={"if a rebuild or restore has new addresses": names_all,
+                   conditions={"if addresses have changed": names_all,
                                "if it is new or reinstalled": not old_host, "if only its address has changed": bool(old_host)})
         steps.type(1)
         for equip in site.equip:
@@ -185,18 +188,6 @@ def own_wal_disk(site):
             site.wait_until_up()
 
 
-def move_as_printed(site, old, host):
-    new, same_host = old.at(host), host not in site.servers
-    site.env["SAME_HOST"] = "yes" if same_host else ""
-    printed = Printed(site, "prod --move " + addresses([new]), same_host)
-    printed.type(through="service disable")
-    if same_host:
-        site.change_address(old.host)
-    printed.type()
-    site.members[site.members.index(old)] = new
-    update_endpoints(site)
-
-
 def record_new_address(site, member):
     """Restarts a member that has its new settings, and updates the list of the cluster."""
     asked = site.random.choice([m for m in site.members if m != member] or [member])
@@ -205,19 +196,39 @@ def record_new_address(site, member):
     update_endpoints(site)
 
 
-@job("move-member", when=lambda site: site.kind == "init" and site.spare_hosts())
-def move_member(site):
-    move_as_printed(site, site.random.choice(site.members), site.random.choice(site.spare_hosts()))
+@procedure("reboot-host")
+def reboot_host(site, steps):
+    steps.type(1)
+    for member in site.members:
+        steps.cast(m1=member)
+        steps.type(2)
+        mark_this_boot(member.host)
+        attempt(ssh(member.host, "reboot"))
+        steps.type(3)
+        on(member.host, "test ! -e /run/old-boot")
 
 
-@job("change-address", when=lambda site: site.kind == "init" or len(site.members) >= 3)
+@job("wrong-sudo-password", when=lambda site: site.sudo_asks)
+def wrong_sudo_password(site):
+    """The check after each job looks for the key."""
+    (install,) = Printed(site, "prod --replace " + site.members[0].name).take(through="--dry-run")[-1:]
+    refused = type_here(WITH_SUDO.replace(SUDO_PASSWORD, "wrong") + install)
+    assert refused.returncode != 0 and "incorrect password" in refused.stdout, refused
+
+
+@job("change-address", when=lambda site: len(site.members) >= 3 or site.kind == "init" and len(site.members) == 1)
 def change_address(site):
+    """The change is either planned, or comes while the member runs."""
     old = site.random.choice(site.members)
-    if site.kind == "init":
-        move_as_printed(site, old, site.other_address(old.host))
-        return
+    if site.random.random() < 0.5:
+        on(old.host, "copse service disable" if site.kind == "init" else "systemctl stop copse")
     new = old.at(site.change_address(old.host))
     site.members[site.members.index(old)] = new
+    if site.kind == "init":
+        with Steps(site, "change-address-init") as steps:
+            steps.printed("prod --move " + addresses([new])).type()
+        update_endpoints(site)
+        return
     give_settings(site, new, old_host=old.host, names_all=True)
     record_new_address(site, new)
 
@@ -234,12 +245,12 @@ def copy_files(site, steps):
     assert edit in on(member.host, "cat /etc/copse/copse.yaml.old-*") and edit not in on(member.host, "cat /etc/copse/copse.yaml")
 
 
-@procedure("set-data-aside", when=lambda site: site.spare_hosts())
-def set_data_aside(site, steps):
+@procedure("reuse-host", when=lambda site: site.spare_hosts())
+def reuse_host(site, steps):
     host = site.random.choice(site.spare_hosts())
     reinstall(site, as_member(host))
     run_another_server(host)
-    steps.cast(hosts={"that host": [host]})
+    steps.cast(hosts={"the used host": [host]})
     steps.type()
     on(host, "test ! -e /var/lib/copse/member && copse verify /var/lib/copse/old-*")
 
@@ -247,7 +258,7 @@ def set_data_aside(site, steps):
 def remove(site, steps, member, member_id=None):
     command = "member remove " + (member_id or member.name)
     if site.kind == "init":
-        printed = steps.printed_instead("prod --remove " + member.name)
+        printed = steps.printed("prod --remove " + member.name)
         printed.replace("member remove " + member.name, command)
         printed.type()
     else:
@@ -273,7 +284,7 @@ def add(site, steps, count=1):
     present.members = list(site.members)
     new = [prepare_new_member(site) for _ in range(count)]
     if site.kind == "init":
-        steps.printed_instead("prod --add " + addresses(new)).type()
+        steps.printed("prod --add " + addresses(new)).type()
         return new
     if len(present.members) == 1:
         with Steps(site, "grow-single") as growth:

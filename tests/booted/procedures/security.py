@@ -95,7 +95,9 @@ def certify(site, member):
     for name, host in known.items():
         if host == member.host and name != member.name:
             sh("copse init certs --remove " + name)
-    if known.get(member.name) != member.host:
+    if len(known) == 2 and known.get(member.name, member.host) != member.host:
+        sh("copse init certs --rebuild " + " ".join(map("=".join, {**known, member.name: member.host}.items())))
+    elif known.get(member.name) != member.host:
         sh("copse init certs %s %s=%s" % ("--move" if member.name in known else "", member.name, member.host))
     alone = copy.copy(site)
     alone.members = [member]
@@ -200,7 +202,7 @@ def renew_own_certificates(site):
 @procedure("change-ca", when=has_certificates)
 def change_ca(site, steps):
     before, old_ca = list(map(served_certificate, site.members)), sh("cat %s/ca.pem" % certificates_of(site))
-    steps.cast(texts={"prod": certificates_of(site)})
+    steps.cast(texts={"prod": certificates_of(site)}, hosts={"each of those hosts": [*site.members, MACHINE]})
     with clients_keep_running(site):
         steps.type_before(5)
         one_at_a_time(site, steps, 5)
@@ -213,6 +215,20 @@ def change_ca(site, steps):
         assert trusted.count("BEGIN CERTIFICATE") == 1 and trusted != old_ca, host
 
 
+@procedure("replace-keys", when=lambda site: site.kind == "init")
+def replace_keys(site, steps):
+    def keys():
+        return {on(member.host, "cat /etc/copse/key.pem") for member in site.members}
+
+    before, old_keys = list(map(served_certificate, site.members)), keys()
+    for numbers in [1], [2, 3, 4, 5]:
+        steps.type(*numbers)
+        sh("scp prod/ca.pem %s:/etc/copse/" % MACHINE)
+    site.hosts_with_old_ca = list(filter(site.has_run_copse, site.spare_hosts()))
+    check_that_members_serve_their_files(site, before)
+    assert not keys() & old_keys
+
+
 @procedure("init-directory-lost", when=lambda site: site.kind == "init")
 def init_directory_lost(site, steps):
     sh("rm -r prod")
@@ -221,8 +237,8 @@ def init_directory_lost(site, steps):
     with Steps(site, "root-password") as password_steps:
         password_steps.cast(m1=site.random.choice(site.members))
         password_steps.type()
-    with Steps(site, "change-ca") as ca_steps:
-        change_ca(site, ca_steps)
+    with Steps(site, "replace-keys") as key_steps:
+        replace_keys(site, key_steps)
 
 
 # ---- a reverse proxy ----

@@ -13,7 +13,7 @@ from lib.procedure import has_worked
 
 ADMIN, MACHINE = "10.0.0.100", "10.0.0.11"
 SERVERS = ["10.0.0.%d" % n for n in range(1, 6)]
-SUDO_USER = "ada"
+SUDO_USER, SUDO_PASSWORD = "ada", "sesame"
 ACKNOWLEDGED = "/var/lib/acknowledged"
 # The writer names each key after the time of its write, so that an announced loss is a span of keys. All hosts share one clock.
 CLIENTS = {
@@ -59,7 +59,9 @@ class Site:
         self.init_option = "--plain " if is_plain else ""  # for a new directory
         self.env = os.environ
         self.accounts = kind == "init"
-        self.uses_sudo = kind == "init" and size > 1  # for the commands that init prints
+        self.uses_sudo = size > 1  # otherwise ssh logs in as root
+        self.sudo_asks = is_plain
+        self.home = "~" + SUDO_USER if self.uses_sudo else "~"
         self.servers = list(SERVERS)
         scheme = "https" if kind == "init" else "http"
         self.members = [Member("m%d" % n, host, "%s://%s:2380" % (scheme, host), "%s://%s:2379" % ("http" if is_plain else scheme, host))
@@ -195,8 +197,13 @@ class Site:
             assert not lost, "%s lacks %d of %d acknowledged writes, such as %s" % (member.name, len(lost), len(expected), min(lost))
         return len(expected)
 
+    def check_that_no_key_is_left(self):
+        for host in self.servers:
+            assert on(host, "grep -rlsa --exclude-dir=.ssh 'PRIVATE KEY' /home /root /tmp || :") == "", host
+
     def check(self):
         """Checks before the reboot too, because that would mend a client that is stuck. Returns how many writes there are."""
+        self.check_that_no_key_is_left()
         self.wait_until_up()
         self.read_members()
         self.check_clients()

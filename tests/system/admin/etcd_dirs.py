@@ -80,7 +80,7 @@ def test_a_single_snapshot():
         snapshot, = glob.glob(os.path.join(top, "new", "member", "snap", "*.jsonl"))
         alone = os.path.join(top, "monday.jsonl")
         os.rename(snapshot, alone)
-        assert re.search(r": sound\ntaken at .* UTC, with \d+ keys\nauthentication is disabled in this backup\nsound\n\Z", copse("verify", alone).stdout)
+        assert re.search(r": sound\nlast write .*\ntaken at .* UTC, with \d+ keys\nauthentication is disabled in this backup\nsound\n\Z", copse("verify", alone).stdout)
         copse("restore", alone, "--data-dir", os.path.join(top, "again"))
         os.truncate(alone, os.path.getsize(alone) - 20)
         done = copse("verify", alone, status=1)

@@ -13,6 +13,7 @@ from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, head_of, needs, run, wait_for
 from lib.member import PATIENT, Member, copse
+from lib.procedure import printed_commands
 from system.init.helpers.guest import Guest, try_everything
 from system.init.helpers.initialized import Prod
 
@@ -123,14 +124,20 @@ def test_certificates_are_accepted_and_renewed():
             assert done.returncode == 0, done
 
 
-def test_a_member_that_runs_in_its_directory_can_be_told_of_its_move():
+def test_a_member_that_runs_in_its_directory_gets_another_port():
     with Prod() as p:
         m, = p.init("m1")
         m.start().insist("/a", "1")
-        _, printed = copse("init", p.path(), "--move", m.word.replace("127.0.0.1", "127.0.0.2"))
-        m.logs("tls.reloaded")
-        done = p.shell(re.search(r"copse .* member update .*", printed).group())
-        assert done.returncode == 0, done
+        with Member() as other:
+            port = Client(other.peer).port
+        _, printed = copse("init", p.path(), "--move", "m1=127.0.0.1:%d:%d" % (m.port, port))
+        assert printed.index("stop its server") < printed.index("copse serve") < printed.index("member update")
+        m.stop()
+        m.start()
+        for command in printed_commands(printed)[-3:]:
+            done = p.shell(command)
+            assert done.returncode == 0, done
+        assert "peerURLs=https://127.0.0.1:%d " % port in p.shell("copse member list").stdout
 
 
 def test_a_client_is_no_member():

@@ -20,7 +20,7 @@ echo $$ >"$2"
 wait
 """
 NAMED = {COMPUTER: [COMPUTER], "`m1`": [M1], "the host of the backup timer": [M1], "each host with a timer": [M1],
-         "each member": [M1], "each machine": []}
+         "each member": [M1], "each machine": [], "`web1`": ["web1"]}
 RUN_TIMER = with_stand_ins("systemctl start copse-backup")
 # secure-later.md shows three members.
 ONE_MEMBER = {" m2=10.0.0.2 m3=10.0.0.3": "", ",https://10.0.0.2:2379,https://10.0.0.3:2379": "", "3 of 3": "1 of 1",
@@ -213,9 +213,9 @@ def test_a_server_for_one_host_is_complete_and_survives_the_loss_of_its_host(lan
 
 def test_a_shell_that_is_not_logged_in_replaces_no_settings(lan):
     reader = Reader(lan)
-    reader.must(M1, "echo good >/etc/copse/backup.conf")
+    reader.must(M1, "mkdir copse-timer && echo good >copse-timer/backup.conf")
     assert "log in first" in reader.attempt(COMPUTER, reader.manual.steps("backup-timer")[1].blocks[0].command).stderr
-    assert reader.must(M1, "cat /etc/copse/backup.conf") == "good\n"
+    assert reader.must(M1, "cat copse-timer/backup.conf") == "good\n"
 
 
 def main():

@@ -8,7 +8,7 @@ EXISTING = "COPSE_INITIAL_CLUSTER_STATE=existing\n"
 RENEWAL = "cert.pem ca.pem"
 ELSEWHERE = "10.0.0.250"
 NOT_IN_USE = "do not use /etc/copse/cert.pem"
-BY_HAND = '"Repair without systemd" in repair.md'
+BY_HAND = '"Without systemd" in by-hand.md'
 
 
 class Files:

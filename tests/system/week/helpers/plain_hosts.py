@@ -14,8 +14,8 @@ COMPUTER = "your computer"
 NAMED = {COMPUTER: [COMPUTER], "`m1`": [M1], "`m2`": [M2], "`m3`": [M3], "`m4`": [M4],
          "each member": HOSTS, "the used host": HOSTS, "each member that you can reach": HOSTS,
          "each member that has lost its data": [M2, M3], "the host of the backup timer": [M1], "each machine": []}
-TRUE = {"with hand-written settings", "for each member", "if you have one", "with three or more members", "if the host still exists"}
-FALSE = {"after `copse init`", "if the address of `m1` is new"}
+TRUE = {"for each member", "if you have one", "with three or more members", "if the host still exists"}
+FALSE = {"if the address of `m1` is new"}
 # Each block has a shell of its own, so a file keeps its variables for the next one.
 SHELL = """set -e
 [ ! -e typed-variables ] || . ./typed-variables
@@ -23,7 +23,7 @@ trap 'export -p >typed-variables' EXIT
 """
 # Of a machine's directories, /var/lib is its own, so that holds its home and its backups. Its systemctl does not wait for a unit.
 STAND_INS = {"/var/backups": "/var/lib/backups", "systemctl start copse-backup": '"$LAN/units/copse-backup" "" /dev/null',
-             "10.0.0.1:\n": "10.0.0.1:/var/lib/\n"}
+             "/tmp/": "/run/"}
 
 
 def with_stand_ins(command: str) -> str:
