@@ -14,7 +14,7 @@ _BUILD = os.environ.get("TOP_BUILDDIR", ".")
 _SERVER = os.path.join(_BUILD, "tests", "lib", "fork_server")
 NO_LEAKS = ":detect_leaks=0"
 SERVING = b"server.serving"  # in the log of a server that has started
-_PROGRESS = r"(?m)^copse: [a-z -]+: \d+ %\n"
+PROGRESS = r"(?m)^copse: [a-z -]+: \d+ %\n"
 _leaks_looked_for = set()
 _lock, _control = threading.Lock(), []
 
@@ -131,5 +131,5 @@ def run(words, env=None, cwd=None, input=None, text=True, timeout=180):  # pylin
     """As subprocess.run with capture_output, for the program WORDS[0]; it has nothing to read without INPUT. Lines of progress are
     left out, because they come whenever a busy machine makes a command take more than a second."""
     done = _capture(words, env, cwd, input, text, timeout)
-    done.stderr = re.sub(_PROGRESS, "", done.stderr) if text else re.sub(_PROGRESS.encode(), b"", done.stderr)
+    done.stderr = re.sub(PROGRESS, "", done.stderr) if text else re.sub(PROGRESS.encode(), b"", done.stderr)
     return done
