@@ -137,5 +137,11 @@ def test_a_repeated_example_keeps_the_password_that_it_saved():
     assert commands and not unguarded, unguarded
 
 
+def test_no_page_uses_a_fixed_name_in_tmp():
+    """Another user could have put a file there first."""
+    found = [line for page in PAGES for line in page.read_text(encoding="utf-8").splitlines() if re.search(r"(?<!\w)/tmp/\w", line)]
+    assert not found, found
+
+
 if __name__ == "__main__":
     sys.exit(run())
