@@ -3,8 +3,8 @@
 #include "base/proto/url.h"
 #include "client/tree/key_path.h"
 #include "deliver/checkout/source_tree.h"
-#include "deliver/document/merge.h"
-#include "deliver/document/read.h"
+#include "client/document/merge.h"
+#include "client/document/read.h"
 #include "deliver/push/plan.h"
 #include "fuzz.h"
 

@@ -4,7 +4,7 @@
  * mark is random, and is drawn after the values were read, so no value can imitate such a list. */
 #pragma once
 
-#include "deliver/document/document.h"
+#include "client/document/document.h"
 
 #define NAMED_FILES_MARK_BYTES 41
 

@@ -1,4 +1,4 @@
-#include "deliver/document/read.h"
+#include "client/document/read.h"
 
 #include "base/json/jsonw.h"
 #include "base/saved_text.h"

@@ -2,7 +2,7 @@
  * changes a value of YAML 1.2. Pure. */
 #pragma once
 
-#include "deliver/document/document.h"
+#include "client/document/document.h"
 
 /* `text` is as a document_reader gets it. Mistakes of syntax are left to the parser. */
 bool yaml_tokens_check(struct document *d, struct span text) CP_MUST_CHECK;

@@ -1,4 +1,4 @@
-#include "deliver/document/document.h"
+#include "client/document/document.h"
 
 #include "base/mem.h"
 #include "base/num.h"

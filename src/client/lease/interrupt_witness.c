@@ -1,4 +1,4 @@
-#include "cli/lock/interrupt_witness.h"
+#include "client/lease/interrupt_witness.h"
 
 #include "base/check.h"
 

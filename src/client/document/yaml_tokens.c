@@ -1,4 +1,4 @@
-#include "deliver/document/yaml_tokens.h"
+#include "client/document/yaml_tokens.h"
 
 #include "base/mem.h"
 #include "base/proto/limits.h"

@@ -1,7 +1,7 @@
 /* holder: renews a lease while a command runs, and stops the command if the lease is lost. */
 #pragma once
 
-#include "cli/lock/lock_job.h"
+#include "client/lease/lock_job.h"
 #include "client/lease/lease.h"
 
 /* The caller sets `lease`, `sets_fence` and `debug`, and frees `why_lost`. */

@@ -3,7 +3,7 @@
  * Other readers of such files differ in places. A value that they would read otherwise gets a
  * warning. */
 #include "base/saved_text.h"
-#include "deliver/document/read.h"
+#include "client/document/read.h"
 
 #include <ctype.h>
 

@@ -1,7 +1,7 @@
 /* Merges layers into one document. Pure. */
 #pragma once
 
-#include "deliver/document/document.h"
+#include "client/document/document.h"
 
 /* Adds the result to `out`, which borrows from the layers. There is at least one, and later ones
  * win. Maps merge at every depth, and a name stays where it first appeared. Everything else is

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "base/saved_text.h"
-#include "deliver/document/read.h"
+#include "client/document/read.h"
 
 #define BLANKS " \t\r\n"
 

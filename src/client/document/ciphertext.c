@@ -1,4 +1,4 @@
-#include "deliver/document/ciphertext.h"
+#include "client/document/ciphertext.h"
 
 #include "base/saved_text.h"
 

@@ -1,7 +1,7 @@
 /* Reads JSON, YAML and .env text into a document. Pure. */
 #pragma once
 
-#include "deliver/document/document.h"
+#include "client/document/document.h"
 
 /* The reader of one format. It is for document_read, which prepares the text: that is UTF-8
  * without NUL, ends with a line end, and has a NUL after that. */

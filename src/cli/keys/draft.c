@@ -1,5 +1,5 @@
 /* draft: see draft.h. */
-#include "deliver/edit/draft.h"
+#include "cli/keys/draft.h"
 
 #include "base/clock.h"
 #include "base/env.h"

@@ -1,7 +1,7 @@
 /* The builder of documents, at its limits and one beyond. tests/system/templates has the rest. */
 #include "base/mem.h"
 #include "base/proto/limits.h"
-#include "deliver/document/document.h"
+#include "client/document/document.h"
 #include "test.h"
 
 #include <stdlib.h>
