@@ -42,7 +42,7 @@ static int save(const char *path, struct span archive, struct err *e)
 
 int login_receive(struct err *e)
 {
-    struct buf archive = {0};
+    SCOPED(buf) archive = {0};
     char *path = received_path();
     int rv = unlink(path) == 0 || errno == ENOENT ? 0 : err_sys(e, errno, "delete %s", path);
 
@@ -50,7 +50,6 @@ int login_receive(struct err *e)
         rv = archive_read_input(&archive, e);
     if (rv == 0)
         rv = save(path, buf_as_span(&archive), e);
-    buf_fini(&archive);
     mem_free(path);
     return rv;
 }

@@ -1,10 +1,10 @@
 /* The readers of documents, and that of import. A source is refused with a reason, or gives a tree
  * of clean keys below the key, from which a plan can be made. */
 #include "base/proto/url.h"
-#include "client/tree/key_path.h"
-#include "deliver/checkout/source_tree.h"
 #include "client/document/merge.h"
 #include "client/document/read.h"
+#include "client/tree/key_path.h"
+#include "deliver/checkout/source_tree.h"
 #include "deliver/push/plan.h"
 #include "fuzz.h"
 

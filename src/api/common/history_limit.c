@@ -35,7 +35,7 @@ static void count_op(const struct api_call *call, const struct store_op *op, str
 
 static void refuse(const struct past_rule *rule, uint64_t bytes, struct api_reply *reply)
 {
-    struct buf cause = {0};
+    SCOPED(buf) cause = {0};
     buf_printf(&cause,
                "this deletion would empty the key history, and could not be undone. Delete the "
                "keys in parts, or first give copse history the option --off, or the options "
@@ -43,7 +43,6 @@ static void refuse(const struct past_rule *rule, uint64_t bytes, struct api_repl
                rule->age_s, ((bytes + rule->used) >> 20) + 1);
     buf_span(&cause, past_rule_key(rule));
     api_error(reply, V2_TOO_MANY_KEYS, buf_as_span(&cause), 0);
-    buf_fini(&cause);
 }
 
 bool history_limit_refuses(const struct api_call *call, const struct txn_op *ops, unsigned n,

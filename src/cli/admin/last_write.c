@@ -78,9 +78,8 @@ void last_write_add(struct buf *out, const struct last_write *w)
 
 void last_write_print(const struct last_write *w)
 {
-    struct buf line = {0};
+    SCOPED(buf) line = {0};
 
     last_write_add(&line, w);
     puts(buf_cstr(&line));
-    buf_fini(&line);
 }

@@ -140,7 +140,7 @@ bool draft_edit(struct draft *d)
 
 bool draft_filter(struct draft *d, const char *const *filter)
 {
-    struct buf input = {0};
+    SCOPED(buf) input = {0};
     struct err e;
 
     buf_span(&input, d->original);
@@ -155,7 +155,6 @@ bool draft_filter(struct draft *d, const char *const *filter)
                                           .output = &d->text};
     int rc = shell_run(&command, &e);
 
-    buf_fini(&input);
     drop_added_line_end(d);
     d->is_untouched = span_eq(buf_as_span(&d->text), d->original);
     if (rc == 0 && d->text.len == 0) /* as jq does if it selects nothing */

@@ -20,11 +20,8 @@ static bool find_part(const struct waiter *w, const struct event_reply *e, struc
 
 bool removed_keys_concern(const struct waiter *w, const struct event_reply *e)
 {
-    struct buf part = {0};
-    bool is_ours = find_part(w, e, &part);
-
-    buf_fini(&part);
-    return is_ours;
+    SCOPED(buf) part = {0};
+    return find_part(w, e, &part);
 }
 
 static void spare_newer(json_t *gone, const json_t *node, uint64_t index)
@@ -42,30 +39,26 @@ static void spare_newer(json_t *gone, const json_t *node, uint64_t index)
 static void spare_returned(struct session *s, const struct waiter *w, const char *part,
                            uint64_t index, json_t *gone)
 {
-    struct key_request r = {.method = "GET", .key = part, .is_fresh = true};
-    struct event_reply e = {0};
-    struct fail f = {0};
+    SCOPED(key_request) r = {.method = "GET", .key = part, .is_fresh = true};
+    SCOPED(event_reply) e = {0};
+    SCOPED(fail) f = {0};
 
     buf_printf(&r.query, "keys&quorum=true&%s",
                w->recursive && w->forever ? "recursive=true" : "limit=1");
     if (key_request_send(s, &r, &e, NULL, &f) == 0)
         spare_newer(gone, e.node, index);
-    event_reply_fini(&e);
-    fail_fini(&f);
-    key_request_fini(&r);
 }
 
 void removed_keys_queue(struct session *s, struct waiter *w, const struct event_reply *e)
 {
     uint64_t index = node_number(e->node, "modifiedIndex");
-    struct buf part = {0};
+    SCOPED(buf) part = {0};
 
-    if (!find_part(w, e, &part)) {
-        buf_fini(&part);
+    if (!find_part(w, e, &part))
         return;
-    }
 
-    json_t *gone = known_keys_within(w->known.marks, buf_as_span(&part)), *mark;
+    json_auto_t *gone = known_keys_within(w->known.marks, buf_as_span(&part));
+    json_t *mark;
     const char *key;
 
     if (index <= w->unknown_until && !key_check_was_missing(w->check, index))
@@ -79,6 +72,4 @@ void removed_keys_queue(struct session *s, struct waiter *w, const struct event_
         else
             known_keys_queue(&w->known, e->action, key, index);
     }
-    json_decref(gone);
-    buf_fini(&part);
 }

@@ -29,13 +29,12 @@ static bool needs_heading(const struct session *s, const struct opts *o, const s
     if (opts_flag(o, "recursive"))
         return !session_wants_json(s) || session_is_etcdctl(s);
 
-    struct buf key = {0};
+    SCOPED(buf) key = {0};
 
     fetch_tree_clean_key(w->key, &key);
 
     bool is_below = key_path_is_below(node_text(e->node, "key"), buf_as_span(&key));
 
-    buf_fini(&key);
     return (is_below || node_is_dir(e->node)) && strcmp(s->output, "simple") == 0;
 }
 

@@ -45,12 +45,11 @@ bool document_refuse(struct document *d, const char *fmt, ...)
 bool document_refuse_text(struct document *d, const char *before, struct span text,
                           const char *after)
 {
-    struct buf quoted = {0};
+    SCOPED(buf) quoted = {0};
 
     text_quote(&quoted, span_make(text.ptr, num_min(text.len, SHOWN_BYTES)));
     document_refuse(d, "%s%s%s%s", before, buf_cstr(&quoted), text.len > SHOWN_BYTES ? "..." : "",
                     after);
-    buf_fini(&quoted);
     return false;
 }
 

@@ -56,7 +56,7 @@ static bool prepare(struct document *d, struct buf *text)
 
 bool document_read(struct document *d, document_reader *read, struct span name, struct span text)
 {
-    struct buf clean = {0};
+    SCOPED(buf) clean = {0};
     size_t first = d->count;
 
     buf_span(&clean, text);
@@ -65,13 +65,12 @@ bool document_read(struct document *d, document_reader *read, struct span name, 
 
     for (size_t i = first; good && i < d->count; i++)
         good = d->nodes[i].kind != DOCUMENT_MAP || document_check_names(d, &d->nodes[i]);
-    buf_fini(&clean);
     return good;
 }
 
 bool document_check(struct document *d, document_reader *read, struct span text, bool allows_empty)
 {
-    struct document parsed = {.place = d->place, .is_layer = true};
+    SCOPED(document) parsed = {.place = d->place, .is_layer = true};
     bool good = document_read(&parsed, read, SPAN(""), text);
 
     if (!good)
@@ -80,6 +79,5 @@ bool document_check(struct document *d, document_reader *read, struct span text,
         good = document_refuse(d, "it has no values");
     else
         buf_span(&d->warnings, buf_as_span(&parsed.warnings));
-    document_fini(&parsed);
     return good;
 }

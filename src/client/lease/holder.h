@@ -1,8 +1,8 @@
 /* holder: renews a lease while a command runs, and stops the command if the lease is lost. */
 #pragma once
 
-#include "client/lease/lock_job.h"
 #include "client/lease/lease.h"
+#include "client/lease/lock_job.h"
 
 /* The caller sets `lease`, `sets_fence` and `debug`, and frees `why_lost`. */
 struct holder {

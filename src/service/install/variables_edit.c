@@ -76,11 +76,10 @@ void variables_edit_apply(struct variables_edit *edit, struct span old)
 
 int variables_edit_plan(struct variables_edit *edit, struct err *e)
 {
-    struct buf old = {0};
+    SCOPED(buf) old = {0};
     int rv = file_read(VARIABLES_FILE, LIMIT_CONFIG_BYTES, &old);
 
     variables_edit_apply(edit, buf_as_span(&old));
-    buf_fini(&old);
     if (rv != 0 && rv != -ENOENT)
         return err_sys(e, -rv, "read " VARIABLES_FILE);
     if (rv == 0 && edit->changes.len > 0 && access(VARIABLES_FILE, W_OK) != 0)
