@@ -13,6 +13,7 @@ struct slots {
     struct session *session;
     const char *key;
     unsigned count;
+    const struct time_limit *limit;
     bool is_dir; /* slots_take: false if it has found a plain lock, or another value, at `key` */
 };
 

@@ -33,7 +33,7 @@ struct queue {
 
 /* Claims and reads a job. Returns -EAGAIN if none is free, with the index of that state in
  * `f->index`; or another error with `f` set. */
-int queue_claim(struct queue *q, struct fail *f) CP_MUST_CHECK;
+int queue_claim(struct queue *q, const struct time_limit *limit, struct fail *f) CP_MUST_CHECK;
 bool queue_has_claim(const struct queue *q);
 /* Removes the job, and with `has_failed` stores it in DIR/failed in the same transaction. Retries
  * through an outage. Returns -EAGAIN if somebody else has removed, replaced or claimed the job. */

@@ -45,15 +45,15 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
 
     if (opts_get(o, "wait")->set && wait_ns == 0)
         return session_refuse("--wait must be above 0; leave it out to wait forever");
-    if (wait_ns > 0)
-        client_limit_time(&s->client, wait_ns);
     wait_begin(s, o, opts_flag(o, "forever"), &w);
-    w.stream.deadline_ns = s->client.wait_end_ns = s->client.limit_ns;
-    s->client.spreads = true;
+    w.key = o->args[0];
 
-    enum exit_status status = key_begin(s, o, &w.key);
+    enum exit_status status =
+        key_begin(s, o,
+                  (struct session_plan){
+                      .time = SESSION_TIME_NONE, .stay = SESSION_WAITING, .wait_ns = wait_ns});
 
-    client_stop_clock(&s->client);
+    w.stream.deadline_ns = s->client.limit.end_ns;
     if (w.forever || session_is_etcdctl(s))
         session_end_at_interrupt();
     else

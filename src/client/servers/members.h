@@ -7,13 +7,16 @@
 #include <jansson.h>
 
 struct client;
+struct time_limit;
 
 /* METHOD on /v2/members[/NAME], with PEER_URLS (a JSON array as text) or NULL. 0, or an error with
  * F set. *ROOT (or ROOT NULL) gets the answer of GET and POST: json_decref in every case. */
-int members_ask(struct client *c, const char *method, const char *name, const char *peer_urls,
-                json_t **root, struct fail *f) CP_MUST_CHECK;
+int members_ask(struct client *c, const struct time_limit *limit, const char *method,
+                const char *name, const char *peer_urls, json_t **root,
+                struct fail *f) CP_MUST_CHECK;
 /* All of them, as an array; else as members_ask. */
-int members_list(struct client *c, json_t **members, struct fail *f) CP_MUST_CHECK;
+int members_list(struct client *c, const struct time_limit *limit, json_t **members,
+                 struct fail *f) CP_MUST_CHECK;
 /* The same for a command that shows or changes the members, whose list no cache may supply. */
 int members_list_fresh(struct client *c, json_t **members, struct fail *f) CP_MUST_CHECK;
 /* The same, but a member that has a leader catches up first. */

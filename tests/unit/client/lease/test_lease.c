@@ -75,8 +75,8 @@ TEST(a_holder_counts_its_ttl_from_the_request, .times = 2)
 
     listen_for(&s, &c);
     expect_request(&s);
-    ck_assert_int_eq(_i ? lease_resume(&l, &c, "/l", TTL_S, 7, &f)
-                        : lease_take(&l, &c, "/l", TTL_S, "me", &f),
+    ck_assert_int_eq(_i ? lease_resume(&l, &c, USUAL_LIMIT, "/l", TTL_S, 7, &f)
+                        : lease_take(&l, &c, USUAL_LIMIT, "/l", TTL_S, "me", &f),
                      0);
     assert_counts_from_request(&s, &l);
 
