@@ -1,5 +1,4 @@
-/* Tests of what is said of certificate and key files; the messages are the reference's. The keys
- * are for these tests only. */
+/* Tests of what is said of certificate and key files. The keys are for these tests only. */
 #include "base/err.h"
 #include "client/httpc/tls_files.h"
 #include "etcd_voice.h"
@@ -47,38 +46,40 @@ TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
     "-----END RSA PRIVATE KEY-----\n"
 #define PARAMETERS "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n"
 
+#define BOM "\xef\xbb\xbf"
+
+enum file { CERT_FILE, KEY_FILE, CA_FILE };
+
 static const struct {
     const char *certificate, *key, *authorities; /* what the file holds; NULL: no such option */
-    const char *why;                             /* NULL: nothing wrong */
+    const char *why;                             /* a part of the message; NULL: nothing is wrong */
+    enum file named;
 } rows[] = {
-    {CERTIFICATE, KEY, CERTIFICATE, NULL},
-    {NULL, NULL, NULL, NULL},
-    {"text\n" CERTIFICATE "more", PARAMETERS KEY, NULL, NULL},
-    {NOT_BASE64 CERTIFICATE, KEY, NULL, NULL},
-    {CERTIFICATE MALFORMED, KEY, NULL, NULL},
-    {CERTIFICATE, OTHER_KEY, NULL, "tls: private key does not match public key"},
-    {CERTIFICATE, ED_KEY, NULL, "tls: private key type does not match public key type"},
-    {CERTIFICATE, "", NULL, "tls: failed to find any PEM data in key input"},
-    {CERTIFICATE, CERTIFICATE, NULL,
-     "tls: found a certificate rather than a key in the PEM for the private key"},
-    {CERTIFICATE, PARAMETERS, NULL,
-     "tls: failed to find PEM block with type ending in \"PRIVATE KEY\" in key input after "
-     "skipping "
-     "PEM blocks of the following types: [EC PARAMETERS]"},
-    {CERTIFICATE, BAD_KEY, NULL, "tls: failed to parse private key"},
-    {CERTIFICATE, ENCRYPTED, NULL, "tls: failed to parse private key"},
-    {"-----BEGIN CERTIFICATE-----\n", KEY, NULL,
-     "tls: failed to find any PEM data in certificate input"},
-    {KEY, KEY, NULL,
-     "tls: failed to find certificate PEM data in certificate input, but did find a private key; "
-     "PEM inputs may have been switched"},
-    {PARAMETERS KEY, KEY, NULL,
-     "tls: failed to find \"CERTIFICATE\" PEM block in certificate input after skipping PEM blocks "
-     "of the following types: [EC PARAMETERS PRIVATE KEY]"},
-    {MALFORMED, KEY, NULL, "x509: malformed certificate"},
-    {NULL, NULL, "nothing", NULL},
-    {NULL, NULL, NOT_BASE64, NULL},
-    {NULL, NULL, CERTIFICATE MALFORMED, "x509: malformed certificate"},
+    {CERTIFICATE, KEY, CERTIFICATE, .why = NULL},
+    {NULL, NULL, NULL, .why = NULL},
+    {"text\n" CERTIFICATE "more", PARAMETERS KEY, NULL, .why = NULL},
+    {BOM CERTIFICATE, BOM KEY, BOM CERTIFICATE, .why = NULL},
+    {CERTIFICATE KEY, CERTIFICATE KEY, CERTIFICATE KEY, .why = NULL},
+    {KEY CERTIFICATE, KEY CERTIFICATE, KEY CERTIFICATE, .why = NULL},
+    {CERTIFICATE, OTHER_KEY, NULL, "does not match the certificate in", KEY_FILE},
+    {CERTIFICATE, ED_KEY, NULL, "does not match the certificate in", CERT_FILE},
+    {CERTIFICATE, "", NULL, "the file is empty", KEY_FILE},
+    {CERTIFICATE, CERTIFICATE, NULL, "found a certificate rather than a key", KEY_FILE},
+    {CERTIFICATE, PARAMETERS, NULL, "found no private key in PEM format", KEY_FILE},
+    {CERTIFICATE, BAD_KEY, NULL, ": ", KEY_FILE},
+    {CERTIFICATE, ENCRYPTED, NULL, "the key is encrypted", KEY_FILE},
+    {"", KEY, NULL, "the file is empty", CERT_FILE},
+    {"text", KEY, NULL, "found no certificate in PEM format", CERT_FILE},
+    {"-----BEGIN CERTIFICATE-----\n", KEY, NULL, ": ", CERT_FILE},
+    {KEY, CERTIFICATE, NULL, "are the two files swapped?", CERT_FILE},
+    {PARAMETERS KEY, KEY, NULL, "are the two files swapped?", CERT_FILE},
+    {MALFORMED, KEY, NULL, ": ", CERT_FILE},
+    {NOT_BASE64 CERTIFICATE, KEY, NULL, ": ", CERT_FILE},
+    {CERTIFICATE MALFORMED, KEY, NULL, ": ", CERT_FILE},
+    {NULL, NULL, "", .why = NULL},
+    {NULL, NULL, "nothing", .why = NULL},
+    {NULL, NULL, NOT_BASE64, ": ", CA_FILE},
+    {NULL, NULL, CERTIFICATE MALFORMED, ": ", CA_FILE},
 };
 
 /* Writes TEXT to a new file and gives its name; "" for NULL. */
@@ -109,7 +110,12 @@ TEST(files, .times = CP_COUNT(rows))
 
     for (size_t i = 0; i < 3; i++)
         unlink(names[i]);
-    ck_assert_str_eq(buf_cstr(&why), rows[_i].why != NULL ? rows[_i].why : "");
+    if (rows[_i].why == NULL)
+        ck_assert_str_eq(buf_cstr(&why), "");
+    else
+        ck_assert_msg(strstr(buf_cstr(&why), rows[_i].why) != NULL &&
+                          strstr(buf_cstr(&why), names[rows[_i].named]) != NULL,
+                      "%s", buf_cstr(&why));
     ck_assert_int_eq(rc, rows[_i].why != NULL ? ERR_USAGE : 0);
     buf_fini(&why);
 }
