@@ -60,12 +60,13 @@ bool document_read(struct document *d, document_reader *read, struct span name, 
     size_t first = d->count;
 
     buf_span(&clean, text);
-
-    bool good = prepare(d, &clean) && read(d, name, buf_as_span(&clean));
-
-    for (size_t i = first; good && i < d->count; i++)
-        good = d->nodes[i].kind != DOCUMENT_MAP || document_check_names(d, &d->nodes[i]);
-    return good;
+    if (!prepare(d, &clean) || !read(d, name, buf_as_span(&clean)))
+        return false;
+    for (size_t i = first; i < d->count; i++) {
+        if (d->nodes[i].kind == DOCUMENT_MAP && !document_check_names(d, &d->nodes[i]))
+            return false;
+    }
+    return true;
 }
 
 bool document_check(struct document *d, document_reader *read, struct span text, bool allows_empty)
