@@ -4,6 +4,7 @@
 #include "client/document/merge.h"
 #include "client/document/read.h"
 #include "client/tree/key_path.h"
+#include "client/tree/tree_input.h"
 #include "deliver/checkout/source_tree.h"
 #include "deliver/push/plan.h"
 #include "fuzz.h"
@@ -11,23 +12,23 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-static void check_tree(const struct tree_input *in)
+static void check_tree(const struct tree *in)
 {
     struct push_plan plan;
 
     for (size_t i = 1; i < in->count; i++) {
-        const struct tree_entry *before = &in->entries[i - 1];
-        struct span key = tree_entry_key(&in->entries[i]);
+        const struct tree_node *before = &in->nodes[i - 1];
+        struct span key = in->nodes[i].key;
         struct buf clean = {0};
 
         CP_ASSERT(url_clean_path(&clean, key) && key_path_is_below(key, SPAN("/top")));
-        CP_ASSERT(key_path_order(tree_entry_key(before), key) < 0);
-        CP_ASSERT(before->kind == TREE_DIR || !key_path_is_below(key, tree_entry_key(before)));
+        CP_ASSERT(key_path_order(before->key, key) < 0);
+        CP_ASSERT(before->is_dir || !key_path_is_below(key, before->key));
         buf_fini(&clean);
     }
 
     bool planned =
-        push_plan_make(&plan, in, &(struct fetched_tree){0}, &(struct push_rules){.deletes = true});
+        push_plan_make(&plan, in, &(struct tree){0}, &(struct push_rules){.deletes = true});
 
     CP_ASSERT(planned == (plan.error.len == 0) && plan.counts.written > 0);
     push_plan_fini(&plan);
@@ -52,7 +53,7 @@ static void check_merge(const struct document *d)
 static void try_push(document_reader *reader, struct span bytes)
 {
     struct document d = {.place.origin = SPAN("file")};
-    struct tree_input keys = {0};
+    struct tree keys = {0};
     bool good = document_read(&d, reader, SPAN(""), bytes);
 
     if (good)
@@ -61,7 +62,7 @@ static void try_push(document_reader *reader, struct span bytes)
     CP_ASSERT(good == (d.error.len == 0));
     if (good)
         check_tree(&keys);
-    tree_input_fini(&keys);
+    tree_fini(&keys);
     document_fini(&d);
 }
 

@@ -37,6 +37,11 @@ const char *text_store_add(struct text_store *s, struct span a, struct span b)
     return text;
 }
 
+struct span text_store_keep(struct text_store *s, struct span text)
+{
+    return text.len > 0 ? span_make(text_store_add(s, text, SPAN("")), text.len) : SPAN("");
+}
+
 void text_store_fini(struct text_store *s)
 {
     while (s->newest != NULL) {

@@ -2,16 +2,14 @@
  * borrows nothing, so it may go to another thread. */
 #pragma once
 
-#include "client/tree/listing.h"
-#include "client/tree/text_store.h"
 #include "deliver/inputs/content.h"
 
 #define INPUTS_CLUSTER_BYTES 33
 
 struct input {
     struct span key;
-    struct content *content; /* NULL if the key is missing */
-    uint64_t index;          /* of the last change at or below the key */
+    struct tree_node *content; /* NULL if the key is missing */
+    uint64_t index;            /* of the last change at or below the key */
     /* Changes with each write, but not with a refresh. It is a CRC-32C over the nodes in order: the
      * key, a NUL, the value if it has a ttl and else its modifiedIndex, and a NUL. A directory has
      * neither. So a report shows nothing of permanent values. 0 if the key is missing. */
@@ -31,21 +29,14 @@ struct inputs *inputs_new(size_t count);
 void inputs_free(struct inputs *inputs);
 /* Copies `key` and its nodes to the position `at`. No nodes mean that the key is missing. Fails
  * with ERR_USAGE for a damaged name, and with ERR_MALFORMED unless the nodes are a sorted tree. */
-int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct listing_node *nodes,
+int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct tree_node *nodes,
                size_t count, struct err *e) CP_MUST_CHECK;
 /* Adds copies of the inputs of `more` at the end. Does nothing if either is NULL. */
 void inputs_append(struct inputs *inputs, const struct inputs *more);
 
-/* The nodes of one input, in any order. It begins zeroed, and borrows the spans. */
-struct input_nodes {
-    struct listing_node *items;
-    size_t count;
-};
-
-void input_nodes_add(struct input_nodes *nodes, struct span key, struct span value, bool is_dir);
-/* As inputs_set, but first sorts the nodes and adds the directories that they need. If a key is
- * there twice or lies below a value, it fails with the text `clash`. Frees the list. */
-int inputs_assemble(struct inputs *inputs, size_t at, struct span key, struct input_nodes *nodes,
+/* As inputs_set, but first sorts `nodes` and adds the directories that they need. If a key is there
+ * twice or lies below a value, it fails with the text `clash`. */
+int inputs_assemble(struct inputs *inputs, size_t at, struct span key, struct tree *nodes,
                     const char *clash, struct err *e) CP_MUST_CHECK;
 
 /* A hash of the content of those inputs whose `is_live` equals `live`. It is never 0, and the same

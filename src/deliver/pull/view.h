@@ -5,8 +5,8 @@
 
 /* The result of a rendering. */
 struct view {
-    const struct content *content; /* NULL: there is none */
-    struct span name;              /* that it gets as a file, if it is one */
+    const struct tree_node *content; /* NULL: there is none */
+    struct span name;                /* that it gets as a file, if it is one */
 };
 
 void view_print_text(struct span text);

@@ -146,7 +146,7 @@ TEST(steps, .times = CP_COUNT(rows))
     struct tree_input in;
     struct import_plan p;
     struct listing l;
-    struct listing_node n;
+    struct tree_node n;
     struct buf got = {0};
     int rc = 0;
 

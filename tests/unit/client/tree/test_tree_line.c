@@ -110,13 +110,13 @@ static const struct {
     {"[]", ""},
 };
 
-static void show(struct buf *b, const struct listing_node *n)
+static void show(struct buf *b, const struct tree_node *n)
 {
     buf_printf(b, "%s%.*s", n->damaged_key ? "!" : "", (int)n->key.len, n->key.ptr);
     if (n->key.len == 0)
-        buf_printf(b, "(/%s)", n->empty ? "empty" : "");
-    else if (n->dir)
-        buf_printf(b, "/%s", n->empty ? "empty" : "");
+        buf_printf(b, "(/%s)", n->is_empty ? "empty" : "");
+    else if (n->is_dir)
+        buf_printf(b, "/%s", n->is_empty ? "empty" : "");
     else
         buf_printf(b, "=%s%.*s@%llu", n->damaged_value ? "!" : "", (int)n->value.len, n->value.ptr,
                    (unsigned long long)n->modified);
@@ -128,7 +128,7 @@ static void show(struct buf *b, const struct listing_node *n)
 TEST(nodes, .times = CP_COUNT(listings))
 {
     struct listing l;
-    struct listing_node n;
+    struct tree_node n;
     struct buf got = {0};
 
     if (listing_begin(&l, span_of(listings[_i].body))) {
@@ -170,11 +170,11 @@ TEST(input, .times = CP_COUNT(inputs))
                      (ssize_t)strlen(inputs[_i].text));
     close(ends[1]);
     if (tree_input_read(&in, ends[0], 1800000000 * NS_PER_S, &got) == 0) {
-        for (size_t i = 0; i < in.count; i++) {
-            buf_span(&got, tree_entry_key(&in.entries[i]));
+        for (size_t i = 0; i < in.entries.count; i++) {
+            buf_span(&got, in.entries.nodes[i].key);
             buf_char(&got, ' ');
         }
-        ck_assert_uint_eq(in.expired, inputs[_i].expired);
+        ck_assert_uint_eq(in.expired.count, inputs[_i].expired);
     }
     ck_assert_str_eq(buf_cstr(&got), inputs[_i].keys);
     tree_input_fini(&in);

@@ -157,12 +157,12 @@ TEST(wait_for_the_directory_is_limited)
     close(dir);
 }
 
-static const struct content tree[] = {{.key = SPAN("/web"), .is_dir = true, .count = 4},
-                                      {.key = SPAN("/web/d"), .is_dir = true, .count = 2},
-                                      {.key = SPAN("/web/d/a"), .value = SPAN("1"), .count = 1},
-                                      {.key = SPAN("/web/d.b"), .count = 1}};
+static const struct tree_node tree[] = {{.key = SPAN("/web"), .is_dir = true, .count = 4},
+                                        {.key = SPAN("/web/d"), .is_dir = true, .count = 2},
+                                        {.key = SPAN("/web/d/a"), .value = SPAN("1"), .count = 1},
+                                        {.key = SPAN("/web/d.b"), .count = 1}};
 
-static bool would_change(struct delivery *d, const struct content *content)
+static bool would_change(struct delivery *d, const struct tree_node *content)
 {
     bool changes;
 
@@ -170,7 +170,7 @@ static bool would_change(struct delivery *d, const struct content *content)
     return changes;
 }
 
-static enum exit_status deliver(struct delivery *d, const struct content *content)
+static enum exit_status deliver(struct delivery *d, const struct tree_node *content)
 {
     enum exit_status status = delivery_put(d, content, NULL, &e);
 
@@ -209,7 +209,7 @@ TEST(edits_are_found)
 
 TEST(what_was_read_is_a_way_back)
 {
-    const struct content empty = {.key = SPAN("/web"), .is_dir = true, .count = 1};
+    const struct tree_node empty = {.key = SPAN("/web"), .is_dir = true, .count = 1};
     const struct delivery_settings settings = {
         .dest = "dest", .reload = "test ! -e broken", .watches = true};
     struct delivery d = {.settings = &settings};

@@ -25,14 +25,14 @@ static const struct {
     {"/w", "/w /w/a=1", "/w/a/x=2", NULL},
 };
 
-static struct listing_node next_node(struct span *words)
+static struct tree_node next_node(struct span *words)
 {
     struct span word = span_cut(words, ' ');
     bool is_dir = memchr(word.ptr, '=', word.len) == NULL;
     struct span key = span_cut(&word, '=');
 
-    return (struct listing_node){
-        .key = span_eq(key, SPAN(".")) ? SPAN("") : key, .value = word, .dir = is_dir};
+    return (struct tree_node){
+        .key = span_eq(key, SPAN(".")) ? SPAN("") : key, .value = word, .is_dir = is_dir};
 }
 
 static json_t *operations_of(struct span words)
@@ -40,26 +40,26 @@ static json_t *operations_of(struct span words)
     json_t *all = json_array();
 
     while (words.len > 0) {
-        struct listing_node n = next_node(&words);
+        struct tree_node n = next_node(&words);
         bool deletes = n.key.ptr[0] == '-';
 
-        json_array_append_new(all, json_pack("{s:s, s:s%, s:s%, s:b}", "action",
-                                             deletes ? "delete" : "set", "key", n.key.ptr + deletes,
-                                             n.key.len - deletes, "value", n.dir ? "" : n.value.ptr,
-                                             n.value.len, "dir", n.dir));
+        json_array_append_new(
+            all, json_pack("{s:s, s:s%, s:s%, s:b}", "action", deletes ? "delete" : "set", "key",
+                           n.key.ptr + deletes, n.key.len - deletes, "value",
+                           n.is_dir ? "" : n.value.ptr, n.value.len, "dir", n.is_dir));
     }
     return all;
 }
 
-static void check_content(const struct content *top, struct span want)
+static void check_content(const struct tree_node *top, struct span want)
 {
     for (size_t i = 0; top != NULL && i < top->count; i++) {
         ck_assert_uint_gt(want.len, 0);
 
-        struct listing_node n = next_node(&want);
+        struct tree_node n = next_node(&want);
 
         ck_assert_msg(span_eq(top[i].key, n.key) && span_eq(top[i].value, n.value) &&
-                          top[i].is_dir == n.dir,
+                          top[i].is_dir == n.is_dir,
                       "node %zu", i);
     }
     ck_assert_uint_eq(want.len, 0);
@@ -69,7 +69,7 @@ TEST(operations_change_the_tree, .times = CP_COUNT(rows))
 {
     struct trial_offer offer = {7, operations_of(span_of(rows[_i].operations))};
     struct inputs *real = inputs_new(1);
-    struct listing_node nodes[NODES_MAX];
+    struct tree_node nodes[NODES_MAX];
     size_t count = 0;
     struct err e;
 
