@@ -112,14 +112,14 @@ def default_member():
 def test_help():
     options = "\n`copse help options` lists the options for connecting, such as --endpoints.\n"
     check_all([
-        Row("help", 0, "\nusage: copse ...\n  restore ", "GLOBAL OPTIONS:"),
+        Row("help", 0, "\nusage: copse ...\n  restore ", "\n  restore ...\n  --endpoints URLS "),
         Row("help get", 0, "\nusage: copse get [options] KEY...\n\nexamples:\n  copse get ...\noptions:...  --min-index INDEX ..." + options,
-            "USAGE:\n   etcdctl get [command options] <key>"),
-        Row("rm --help", 0, "allow KEY to be...  --force, -f ..." + options, "(if it is a directory)\n   --with-value"),
-        Row("help member", 0, "\ncommands:\n  list ..." + options, "NAME:"),
-        Row("member add -h", 0, "usage: copse member add [options] NAME PEER-URL\n\nexample:\n", "<name> <peerURL>"),
+            "\nusage: etcdctl get [options] KEY\n...ignores extra arguments...\n  --sort "),
+        Row("rm --help", 0, "allow KEY to be...  --force, -f ..." + options, "allow KEY to be...\n  --with-value "),
+        Row("help member", 0, "\ncommands:\n  list ..." + options, "usage: etcdctl member COMMAND"),
+        Row("member add -h", 0, "usage: copse member add [options] NAME PEER-URL\n\nexample:\n", "usage: etcdctl member add NAME PEER-URL\n"),
         Row("service continue-alone -h", 0, "usage: copse service continue-alone [options] --without HOSTS\n", "] --without HOSTS"),
-        Row("help options", 0, "\n  --output, -o FORMAT ...(default simple)", "No help topic", 3),
+        Row("help options", 0, "\n  --output, -o FORMAT ...(default simple)", "a member, before the command:\n"),
         Row("help serve", 0, '(default "default")', "No help topic", 3),
         Row("help pull", 0, "\nwhat to read:\n  --layer [NAME=]KEY ", "\nwhat to read:\n"),
         Row("--version", 0, "API version: 2", "etcdctl version: "),

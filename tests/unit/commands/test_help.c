@@ -1,36 +1,35 @@
 /* The layout of help texts. */
-#include "commands/etcdctl_layout.h"
+#include "base/voice.h"
 #include "commands/help.h"
 #include "test.h"
 
-static const struct ctl_command *find(const char *name)
+TEST(under_the_name_etcdctl_it_has_the_options_of_that_name)
 {
-    const struct ctl_command *c = commands_find(NULL, name);
+    static const struct opt_def defs[] = {
+        {.name = "force", .kind = OPT_BOOL, .text = "one"},
+        {.name = "sort", .kind = OPT_BOOL},
+    };
+    const struct ctl_command c = {"go",
+                                  "text",
+                                  "<key>...",
+                                  NULL,
+                                  DEFS(defs),
+                                  .examples = {"go --force /a"},
+                                  .copse_only_option = "force",
+                                  .surplus = SURPLUS_KEYS};
+    struct buf plain = {0}, etcdctl = {0};
 
-    ck_assert_ptr_nonnull(c);
-    return c;
-}
-
-TEST(of_command_with_options)
-{
-    struct buf text = {0};
-
-    etcdctl_layout_command(&text, NULL, find("ls"));
-    ck_assert_str_eq(
-        buf_cstr(&text),
-        "NAME:\n   etcdctl ls - retrieve a directory\n\n"
-        "USAGE:\n   etcdctl ls [command options] [key]\n\n"
-        "OPTIONS:\n"
-        "   --sort           returns result in sorted order\n"
-        "   --recursive, -r  returns all key names recursively for the given path\n"
-        "   -p               append slash (/) to directories\n"
-        "   --long, -l       also print the TTL and the value of each key\n"
-        "   --quorum, -q     require quorum for get request\n"
-        "   --consistent     the same as --quorum\n"
-        "   --at when        read an earlier version: an index, a time (2026-03-02 14:00) or an "
-        "age (2h)\n"
-        "   \n");
-    buf_fini(&text);
+    help_command(&plain, "copse", NULL, &c);
+    voice_set(VOICE_ETCD);
+    help_command(&etcdctl, "etcdctl", NULL, &c);
+    voice_set(VOICE_PLAIN);
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&plain), "KEY...\n\nexample:"));
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&plain), "\noptions:\n  --force  one\n\n"));
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&etcdctl), "usage: etcdctl go [options] KEY\n"));
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&etcdctl), "  copse go --force /a\n"));
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&etcdctl), "\noptions:\n  --sort  has no use in copse\n\n"));
+    buf_fini(&plain);
+    buf_fini(&etcdctl);
 }
 
 TEST(with_example_and_groups)
@@ -54,32 +53,6 @@ TEST(with_example_and_groups)
         "options:\n  --port      two\n\n"
         "a:\n  --report    one\n  --at VALUE  of KEY (default 3)\n\n"
         "`copse help options` lists the options for connecting, such as --endpoints.\n");
-    buf_fini(&text);
-}
-
-TEST(of_command_without_options)
-{
-    struct buf text = {0};
-    const struct ctl_command *user = find("user");
-
-    etcdctl_layout_command(&text, user, commands_find(user, "list"));
-    ck_assert_str_eq(buf_cstr(&text), "NAME:\n   etcdctl user list - list all current users\n\n"
-                                      "USAGE:\n   etcdctl user list  \n");
-    buf_fini(&text);
-}
-
-TEST(of_group)
-{
-    struct buf text = {0};
-
-    etcdctl_layout_group(&text, find("auth"), false);
-    ck_assert_str_eq(buf_cstr(&text),
-                     "NAME:\n   etcdctl auth - turn accounts on or off\n\n"
-                     "USAGE:\n   etcdctl auth command [command options] [arguments...]\n\n"
-                     "COMMANDS:\n"
-                     "   enable   enable auth access controls\n"
-                     "   disable  disable auth access controls\n\n"
-                     "OPTIONS:\n   --help, -h  show help\n   \n");
     buf_fini(&text);
 }
 
