@@ -19,10 +19,10 @@ static const struct opt_def register_defs[] = {
 
 const struct ctl_command register_commands[] = {
     {"register", "keep a key while a service is healthy", "<key> <value>",
-     "Keeps <key> until you stop the command, and then removes the key. With --health, the\n"
-     "   key is created when the check passes, and removed after three failures in a row.\n"
-     "   {host} in <key>, <value> or the user's name becomes the name of this machine, so that\n"
-     "   each clone of a machine gets its own key.",
+     "Keeps KEY until you stop the command, and then removes the key. With --health, the\n"
+     "key is created when the check passes, and removed after three failures in a row.\n"
+     "{host} in KEY, VALUE or the user's name becomes the name of this machine, so that\n"
+     "each clone of a machine gets its own key.",
      DEFS(register_defs), .takes = 2, .surplus = SURPLUS_OF_VALUE, .run = register_run,
      .program_hint =
          "To keep a key while a command runs, use `copse lock --value VALUE KEY -- COMMAND`.\n"

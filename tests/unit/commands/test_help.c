@@ -37,7 +37,7 @@ TEST(with_example_and_groups)
     static const struct opt_def defs[] = {
         {.name = "report", .kind = OPT_BOOL, .text = "one"},
         {.name = "port", .kind = OPT_BOOL, .text = "two"},
-        {.name = "at", .kind = OPT_INT, .text = "of <key>", .fallback = "3"},
+        {.name = "at", .kind = OPT_INT, .text = "of KEY", .fallback = "3"},
     };
     static const struct option_group groups[] = {{"A", "at report"}, {"B", "absent"}, {0}};
     const struct ctl_command c = {
