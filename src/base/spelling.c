@@ -32,7 +32,14 @@ unsigned spelling_distance(struct span a, struct span b)
     return rows[0][b.len];
 }
 
-bool spelling_is_near(struct span given, unsigned distance)
+void spelling_consider(struct spelling_search *search, const char *known)
 {
-    return distance <= 1 + given.len / 5 && distance < given.len;
+    unsigned distance = spelling_distance(search->given, span_of(known));
+    size_t bytes = search->given.len;
+    bool is_near = distance < SPELLING_BYTES && distance <= 1 + bytes / 5 && distance < bytes;
+
+    if (is_near && (search->nearest == NULL || distance < search->distance)) {
+        search->nearest = known;
+        search->distance = distance;
+    }
 }

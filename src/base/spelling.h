@@ -10,5 +10,13 @@
 /* How many characters must be added, removed, replaced or swapped with their neighbour to make A
  * from B; SPELLING_BYTES for words that are too long. */
 unsigned spelling_distance(struct span a, struct span b);
-/* Is the distance small enough for GIVEN to be a slip for KNOWN? */
-bool spelling_is_near(struct span given, unsigned distance);
+
+/* The search for the word that was meant. Set only `given`, and consider each known word. */
+struct spelling_search {
+    struct span given;
+    const char *nearest; /* borrowed; NULL while no word is near enough for a slip */
+    unsigned distance;
+};
+
+/* Of two words that are equally near, the first wins. */
+void spelling_consider(struct spelling_search *search, const char *known);
