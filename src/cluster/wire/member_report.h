@@ -7,7 +7,7 @@
 
 #define REPORT_UNKNOWN       UINT64_MAX
 #define REPORT_VERSION_BYTES 30
-#define OLDEST_PEER          "1.18.0" /* the oldest version that may run beside this one */
+#define OLDEST_PEER          "2.0.0" /* the oldest version that may run beside this one */
 
 /* Why a member that runs cannot do its part. */
 enum member_trouble {
