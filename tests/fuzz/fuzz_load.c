@@ -50,12 +50,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     buf_add(&whole, bytes, n);
     for (size_t at = 0; ok && at < n; at += piece)
         ok = load_feed(l, span_make(bytes + at, n - at < piece ? n - at : piece), &e) == 0;
-    if (ok && n > 0 && load_head(l) != NULL) {
+    if (ok && n > 0) {
         size_t end = whole.len;
 
         load_seal(l, &whole);
         if (load_feed(l, span_make(whole.ptr + end, whole.len - end), &e) != 0)
-            whole.len = end; /* it had an end, or the end of a line is missing */
+            whole.len = end; /* it had an end, or lacks its head or the end of a line */
     }
     finish(l, buf_as_span(&whole));
     load_free(l);

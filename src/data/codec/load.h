@@ -36,8 +36,6 @@ int load_feed(struct load *l, struct span bytes, struct err *e) CP_MUST_CHECK;
 int load_finish(struct load *l, struct load_result *out, struct err *e) CP_MUST_CHECK;
 /* As load_finish, for a caller that only wants to know whether the bytes can be loaded. */
 int load_finish_check(struct load *l, struct err *e) CP_MUST_CHECK;
-/* The head as far as it has been read, without references; NULL before the first line. */
-const struct dump_head *load_head(const struct load *l);
 /* Reads the cluster and the index from the first LOAD_PEEK_BYTES of a snapshot, also of one in a
  * later format. Returns false if they are not the start of a snapshot. */
 #define LOAD_PEEK_BYTES 128
