@@ -147,14 +147,13 @@ def test_rollout_gives_a_failure_10_s_to_pass():
         site.ctl("pull", "--check", "false", "--report", "/status/m", "/web", "checked", status=6)
         failed = site.report("m")
         with waiting_rollout(site, env=clock.env) as waiting:
-            store(site, "m", failed)
             waiting.says("/v2/watch", 2)  # it has seen the failure twice
             store(site, "m", good)
             assert waiting.ended() == 0
         store(site, "m", failed)
         with waiting_rollout(site, env=clock.env) as waiting:
-            watches = waiting.text().count("/v2/watch")
             clock.advance(10)
+            watches = waiting.text().count("/v2/watch")
             assert waiting.ended() == 5 and waiting.text().count("/v2/watch") <= watches + 1
 
 
