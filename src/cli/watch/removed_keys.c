@@ -39,7 +39,7 @@ static void spare_newer(json_t *gone, const json_t *node, uint64_t index)
 static void spare_returned(struct session *s, const struct waiter *w, const char *part,
                            uint64_t index, json_t *gone)
 {
-    SCOPED(key_request) r = {.method = "GET", .key = part, .is_fresh = true};
+    SCOPED(key_request) r = {.key = part, .base.is_fresh = true};
     SCOPED(event_reply) e = {0};
     SCOPED(fail) f = {0};
 
