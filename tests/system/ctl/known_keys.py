@@ -253,7 +253,7 @@ def test_etcdctl_does_not_change():
         with etcdctl(m, "--index-file", m.dir + "/index", "/app/k", *SHOW) as client:
             assert client.ended() == 1 and client.text().endswith("The next start repeats this change.\n")
         with etcdctl(m, "--help") as client:
-            client.says("also report the removal of a directory")
+            client.says("report a removed directory, not its keys")
 
 
 def test_a_value_that_fits_no_variable_stops_the_command():
