@@ -35,7 +35,8 @@ int inputs_set(struct inputs *inputs, size_t at, struct span key, const struct t
 void inputs_append(struct inputs *inputs, const struct inputs *more);
 
 /* As inputs_set, but first sorts `nodes` and adds the directories that they need. If a key is there
- * twice or lies below a value, it fails with the text `clash`. */
+ * twice or lies below a value, it fails with the text `clash`. The nodes must be borrowed, because
+ * `nodes` may be emptied. */
 int inputs_assemble(struct inputs *inputs, size_t at, struct span key, struct tree *nodes,
                     const char *clash, struct err *e) CP_MUST_CHECK;
 
