@@ -70,6 +70,9 @@
 /* Seconds a connection may be silent, by default; a head must be whole in that time, however it
  * trickles. */
 #define LIMIT_IDLE_S 120
+/* So long, a stopping server waits for a client that has just connected, gone on with its handshake
+ * or got a response, because a request may follow at once. */
+#define LIMIT_NEXT_REQUEST_MS 250
 /* Seconds that a TLS handshake may take. Handshakes count as connections. */
 #define LIMIT_HANDSHAKE_S 10
 /* TLS clients beyond the limit of connections that get a handshake at a time, so that they can read

@@ -222,7 +222,8 @@ int httpd_new(struct httpd **out, const struct httpd_conf *conf, struct err *e) 
 struct httpd_worker *httpd_worker(struct httpd *h, unsigned i);
 int httpd_start(struct httpd *h, struct err *e) CP_MUST_CHECK;
 /* Any thread. Workers see `draining` in their next pass. Idle connections close then, and others
- * after their response. Connections still come if the server answers_last. */
+ * after their response. If the server answers_last, connections still come, and one that has just
+ * got a response may send one more request. */
 void httpd_drain(struct httpd *h);
 /* Accepts no more, waits until nothing is awaited, and ends the threads. The listening sockets are
  * to be closed next: nobody waits there any more. False: what is awaited does not come; then

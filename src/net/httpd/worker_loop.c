@@ -72,6 +72,19 @@ static void raise_phase(struct httpd *h, enum phase to)
         mailbox_wake(&h->workers[i]->pub.mailbox);
 }
 
+/* The start of the drain has spared those that had just got a response. */
+static void end_spared_connections(struct loop *w)
+{
+    LIST_FOREACH (at, &w->pub.conns) {
+        struct conn *c = CP_CONTAINER_OF(at, struct conn, pub.place);
+
+        if (c->awaits_next && c->pub.stage == HTTPD_IDLE && !conn_is_new(c)) {
+            c->awaits_next = false;
+            conn_end_input(c);
+        }
+    }
+}
+
 static void follow_phase(struct loop *w)
 {
     struct httpd *h = w->server;
@@ -93,6 +106,7 @@ static void follow_phase(struct loop *w)
                 conn_end_input(c);
         }
     }
+    end_spared_connections(w);
     if (w->pub.number == 0 && phase_of(h) == PHASE_STOP && accept_end(h))
         raise_phase(h, PHASE_CLOSED);
 }

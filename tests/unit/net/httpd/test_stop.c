@@ -1,5 +1,5 @@
-/* httpd: a stop waits for the request of a client that has just connected, and for nobody who stays
- * silent. The clock moves only when a test says so. */
+/* httpd: a stop waits for the request of a client that has just connected or got a response, and
+ * for nobody who stays silent. The clock moves only when a test says so. */
 #include "base/listen.h"
 #include "net/httpd/httpd_priv.h"
 
@@ -226,6 +226,47 @@ TEST(for_a_client_that_has_just_connected)
     ask(fd);
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     end(fd);
+}
+
+/* Returns a connection that has had a response, and stays open. */
+static int dial_and_ask(void)
+{
+    static const char request[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+    char response[1024] = {0};
+    int fd = dial();
+
+    wait_for(&f.sockets);
+    atomic_fetch_add(&f.mono_ns, NS_PER_S);
+    ck_assert_int_eq(send(fd, request, sizeof(request) - 1, MSG_NOSIGNAL), sizeof(request) - 1);
+    while (strstr(response, "late") == NULL)
+        ck_assert_int_gt(recv(fd, response + strlen(response), 1, 0), 0);
+    for (unsigned before = atomic_load(&f.passes); atomic_load(&f.passes) < before + 2;) {
+        mailbox_wake(&httpd_worker(f.httpd, 0)->mailbox);
+        usleep(1000);
+    }
+    return fd;
+}
+
+TEST(for_a_client_that_has_just_got_a_response)
+{
+    pthread_t thread;
+
+    start(false);
+
+    int fd = dial_and_ask();
+
+    ck_assert_int_eq(pthread_create(&thread, NULL, stop, NULL), 0);
+    while (atomic_load(&f.httpd->phase) != PHASE_CLOSED)
+        usleep(1000);
+    ask(fd);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    end(fd);
+}
+
+TEST(not_for_a_client_that_has_been_idle_since_its_response)
+{
+    start(false);
+    stop_without_waiting(dial_and_ask());
 }
 
 static bool is_deferring(void)
