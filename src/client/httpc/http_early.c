@@ -7,7 +7,6 @@
 
 #include <netinet/in.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #define UNREAD_BYTES 16384
 #define ASK_BYTES    65536 /* a smaller request leaves before a response can come */
@@ -21,10 +20,8 @@ static int local_port(int fd)
                                                                      : -1;
 }
 
-static int close_socket(void *http, curl_socket_t fd)
+void http_early_save_unread(struct http *h, int fd)
 {
-    struct http *h = http;
-
     LIST_FOREACH (at, &h->uploads) {
         struct http_transfer *t = CP_CONTAINER_OF(at, struct http_transfer, upload);
 
@@ -36,7 +33,6 @@ static int close_socket(void *http, curl_socket_t fd)
 
         t->unread.len = bytes > 0 ? (size_t)bytes : 0;
     }
-    return close(fd);
 }
 
 void http_early_begin(struct http_transfer *t, const struct http_call *call)
@@ -49,9 +45,6 @@ void http_early_begin(struct http_transfer *t, const struct http_call *call)
     list_init(&t->upload);
     if (call->body != NULL && !is_tls)
         list_add_tail(&t->http->uploads, &t->upload);
-    /* The connection keeps these, and may outlive the transfer. */
-    curl_easy_setopt(t->easy, CURLOPT_CLOSESOCKETFUNCTION, close_socket);
-    curl_easy_setopt(t->easy, CURLOPT_CLOSESOCKETDATA, t->http);
 }
 
 void http_early_end(struct http_transfer *t)

@@ -5,6 +5,8 @@
 #include "base/num.h"
 #include "client/httpc/http_priv.h"
 
+#include <poll.h>
+
 #define WAIT_MS    60000
 #define POLLED_MAX 4
 #define KEPT_BYTES ((size_t)64 << 10) /* of the buffers of an idle slot */
@@ -19,7 +21,7 @@ struct http_many {
     bool is_dead;   /* the server no longer answers */
     int silence_ms; /* after which the server is checked; -1: never */
     struct http *http;
-    CURLM *multi;
+    struct http_pool *pool; /* while exchanges are running */
     struct slot *slots;
     unsigned count, running, running_max;
 };
@@ -28,15 +30,13 @@ struct http_many *http_many_new_servers(struct http *like, unsigned connections)
 {
     struct http_many *m = mem_zalloc(sizeof(*m));
 
-    m->multi = http_multi_new();
-    curl_multi_setopt(m->multi, CURLMOPT_MAXCONNECTS, (long)connections);
     m->http = like;
     m->silence_ms = -1;
     m->slots = mem_zalloc(connections * sizeof(*m->slots));
     m->count = m->running_max = connections;
     for (unsigned i = 0; i < connections; i++) {
-        m->slots[i].transfer = (struct http_transfer){
-            .http = like, .easy = mem_require(curl_easy_init()), .multi = m->multi};
+        m->slots[i].transfer =
+            (struct http_transfer){.http = like, .easy = mem_require(curl_easy_init())};
     }
     return m;
 }
@@ -56,7 +56,8 @@ void http_many_free(struct http_many *m)
         buf_fini(&slot->exchange.url);
         buf_fini(&slot->exchange.body);
     }
-    curl_multi_cleanup(m->multi);
+    if (m->running > 0)
+        http_pool_give_back(m->pool);
     mem_free(m->slots);
     mem_free(m);
 }
@@ -87,7 +88,9 @@ void http_many_begin(struct http_many *m, struct http_exchange *exchange)
     const struct http_call *call = &exchange->call;
     uint64_t left_ms = num_excess(call->deadline_ns, clock_mono_ns(&clock_system)) / NS_PER_MS;
 
-    m->running++;
+    if (m->running++ == 0)
+        m->pool = http_pool_take(m->http, call, m->count);
+    slot->transfer.pool = m->pool;
     fail_clear(&exchange->fail);
     if (call->patience_ns > 0)
         m->silence_ms = (int)(http_silence_ns(call) / (uint64_t)NS_PER_MS);
@@ -103,7 +106,8 @@ static struct http_exchange *release(struct http_many *m, struct slot *slot, int
     if (slot->exchange.body.cap > KEPT_BYTES)
         buf_fini(&slot->exchange.body);
     slot->exchange.rc = rc;
-    m->running--;
+    if (--m->running == 0)
+        http_pool_give_back(m->pool);
     return &slot->exchange;
 }
 
@@ -112,7 +116,7 @@ static struct http_exchange *take_ended(struct http_many *m)
 {
     struct slot *slot = NULL;
     int left = 0;
-    CURLMsg *msg = curl_multi_info_read(m->multi, &left);
+    CURLMsg *msg = curl_multi_info_read(m->pool->multi, &left);
 
     if (msg == NULL)
         return NULL;
@@ -142,10 +146,10 @@ static struct http_exchange *wait_for_end(struct http_many *m)
     while ((ended = take_ended(m)) == NULL) {
         if (m->silence_ms >= 0 && (m->is_dead || clock_mono_ms() >= end_ms))
             return NULL;
-        if (http_multi_perform(m->multi, &active) != CURLM_OK)
+        if (http_pool_perform(m->pool, &active) != CURLM_OK)
             return give_up(m);
         if (active == (int)m->running)
-            (void)curl_multi_poll(m->multi, NULL, 0, m->silence_ms >= 0 ? m->silence_ms : WAIT_MS,
+            (void)curl_multi_poll(m->pool->multi, NULL, 0, m->silence_ms >= 0 ? m->silence_ms : WAIT_MS,
                                   NULL);
     }
     return ended;
@@ -169,20 +173,26 @@ struct http_exchange *http_many_wait(struct http_many *m)
 struct http_exchange *http_many_poll(struct http_many *m, const int *fds, size_t count)
 {
     struct curl_waitfd polled[POLLED_MAX] = {0};
+    struct pollfd alone[POLLED_MAX] = {0};
     int active = 0;
 
     CP_ASSERT(count <= POLLED_MAX);
-    if (http_multi_perform(m->multi, &active) != CURLM_OK && m->running > 0)
+    for (size_t i = 0; i < count; i++) {
+        polled[i] = (struct curl_waitfd){.fd = fds[i], .events = CURL_WAIT_POLLIN};
+        alone[i] = (struct pollfd){.fd = fds[i], .events = POLLIN};
+    }
+    if (m->running == 0) {
+        (void)poll(alone, count, WAIT_MS);
+        return NULL;
+    }
+    if (http_pool_perform(m->pool, &active) != CURLM_OK)
         return give_up(m);
 
     struct http_exchange *ended = take_ended(m);
 
-    if (ended != NULL)
-        return ended;
-    for (size_t i = 0; i < count; i++)
-        polled[i] = (struct curl_waitfd){.fd = fds[i], .events = CURL_WAIT_POLLIN};
-    (void)curl_multi_poll(m->multi, polled, (unsigned)count, WAIT_MS, NULL);
-    return NULL;
+    if (ended == NULL)
+        (void)curl_multi_poll(m->pool->multi, polled, (unsigned)count, WAIT_MS, NULL);
+    return ended;
 }
 
 bool http_many_retire(struct http_many *m)

@@ -17,7 +17,7 @@ struct http_exchange {
     struct fail fail;
 };
 
-/* Uses the TLS settings of LIKE, which must outlive it.
+/* Uses the TLS settings and the open connections of LIKE, which must outlive it.
  * Requests may go to different servers. */
 struct http_many *http_many_new_servers(struct http *like, unsigned connections);
 /* Cancels what is under way. */
