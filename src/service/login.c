@@ -6,75 +6,72 @@
 #include "service/install/archive.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
-#define SUDO_WORDS 7 /* before the options */
+#define SUDO_WORDS 7   /* before the options */
+#define HOLD_S     120 /* as long as sshd waits for a login by default */
 
-/* Not in the home directory, which may be shared or backed up. Returns a string for mem_free. */
-static char *received_path(void)
+static const struct sockaddr_un holder = {.sun_family = AF_UNIX, .sun_path = ".copse-received"};
+
+/* Returns a new socket, which the end of the process closes, or an error. */
+static int socket_at_home(struct err *e)
 {
-    const char *directory = getenv("TMPDIR");
+    const char *home = getenv("HOME");
 
-    return mem_printf("%s/copse-received-%u.tar",
-                      directory != NULL && directory[0] == '/' ? directory : "/tmp",
-                      (unsigned)geteuid());
-}
+    if (chdir(home != NULL ? home : "") != 0)
+        return err_sys(e, errno, "enter the directory that HOME names");
 
-static int save(const char *path, struct span archive, struct err *e)
-{
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-    if (fd < 0)
-        return err_sys(e, errno, "create %s", path);
-
-    int rv = file_write_fd(fd, archive);
-
-    if (close(fd) != 0 && rv == 0)
-        rv = -errno;
-    if (rv != 0)
-        (void)unlink(path);
-    return rv == 0 ? 0 : err_sys(e, -rv, "write %s", path);
+    return fd >= 0 ? fd : err_sys(e, errno, "create a socket");
 }
 
 int login_receive(struct err *e)
 {
     SCOPED(buf) archive = {0};
-    char *path = received_path();
-    int rv = unlink(path) == 0 || errno == ENOENT ? 0 : err_sys(e, errno, "delete %s", path);
+    int fd = socket_at_home(e);
 
-    if (rv == 0)
-        rv = archive_read_input(&archive, e);
-    if (rv == 0)
-        rv = save(path, buf_as_span(&archive), e);
-    mem_free(path);
-    return rv;
+    if (fd < 0)
+        return fd;
+    (void)unlink(holder.sun_path);
+    if (archive_read_input(&archive, e) != 0)
+        return e->code;
+    umask(077);
+    if (bind(fd, (const struct sockaddr *)&holder, sizeof(holder)) != 0 || listen(fd, 1) != 0)
+        return err_sys(e, errno, "create ~/%s", holder.sun_path);
+    /* With KillUserProcesses, logind sends these at the logout, and SIGKILL 90 s later. */
+    signal(SIGTERM, SIG_IGN);
+    signal(SIGHUP, SIG_IGN);
+    if (daemon(0, 0) != 0)
+        return err_sys(e, errno, "go into the background");
+    alarm(HOLD_S);
+    _exit(file_write_fd(accept(fd, NULL, NULL), buf_as_span(&archive)) != 0);
 }
 
-/* Other users can create files in that directory too. */
 int login_take_received(struct err *e)
 {
-    char *path = received_path();
-    struct stat st;
-    int rv = 0, fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int fd = socket_at_home(e);
 
-    if (fd < 0 && errno == ENOENT)
-        rv = err_set(e, -ENOENT,
-                     "no files are waiting for this user. Each try deletes them, so send them to "
-                     "copse service receive again");
-    else if (fd < 0 || fstat(fd, &st) != 0)
-        rv = err_sys(e, errno, "open %s", path);
-    else if (!S_ISREG(st.st_mode) || st.st_uid != geteuid() || (st.st_mode & 077) != 0)
-        rv = err_set(e, ERR_FOREIGN, "%s is not a private file of this user", path);
-    else if (unlink(path) != 0 || dup2(fd, STDIN_FILENO) < 0)
-        rv = err_sys(e, errno, "take %s", path);
-    if (fd > STDIN_FILENO)
-        close(fd);
-    mem_free(path);
-    return rv;
+    if (fd < 0)
+        return fd;
+
+    int errnum = connect(fd, (const struct sockaddr *)&holder, sizeof(holder)) == 0 ? 0 : errno;
+
+    (void)unlink(holder.sun_path);
+    if (errnum == ENOENT || errnum == ECONNREFUSED)
+        return err_set(e, -ENOENT,
+                       "no files are waiting for this user. They last for one try and %d seconds, "
+                       "so send them to copse service receive again",
+                       HOLD_S);
+    if (errnum != 0 || dup2(fd, STDIN_FILENO) < 0)
+        return err_sys(e, errnum != 0 ? errnum : errno, "read ~/%s", holder.sun_path);
+    return 0;
 }
 
 /* The PATH of sudo may lack this program, so sudo gets its whole path. */

@@ -60,7 +60,7 @@ void chain_on_host(struct chain *c, const struct planned_member *m, const char *
     add_service_command(c, m, words);
 }
 
-/* The installation deletes what was received, so both are one line, which is repeated whole. */
+/* The installation uses up what was received, so both are one line, which is repeated whole. */
 void chain_install(struct chain *c, const struct planned_member *m, const char *files,
                    const char *options)
 {

@@ -44,7 +44,7 @@ class PlainHosts:
 
     def attempt(self, host: str, command: str) -> CompletedProcess:
         script = SHELL + command
-        return self.lan.sh(script if host == COMPUTER else f"ssh {host} " + shlex.quote("HOME=/var/lib; cd\n" + script))
+        return self.lan.sh(script if host == COMPUTER else f"ssh {host} " + shlex.quote(script))
 
     def must(self, host: str, command: str) -> str:
         done = self.attempt(host, command)
