@@ -1,7 +1,9 @@
 """The part `guide` of tools/try-systemd: all of examples/deliver-from-git, and then the accidents that its setup must survive."""
 import os
 import re
+import shlex
 
+from booted.helpers.logins import as_reader, check_that_no_key_is_left, mix_logins, reader_environment
 from booted.helpers.systemd_machines import (MEMBERS, all_members_are_up, attempt, eventually, mark_this_boot, on, reboot, run_steps, sh,
                                              sign_in, ssh, wait_for_the_next_boot, write)
 from lib.procedure import Manual, printed_commands
@@ -9,6 +11,7 @@ from system.week.helpers.guide_page import GIT, read_guide, type_guide
 
 HOME = os.path.expanduser("~root")
 DOCUMENTS = "/usr/local/share/doc/copse"
+HOSTS = *MEMBERS, "ops", "test1", "web1", "web2", "web3"
 TEMPLATE = "nginx/site.conf.j2"
 # The check of pull finds this script before the real nginx. It stops the machine at once, and only once.
 POWER_CUT = """#!/bin/sh
@@ -36,7 +39,9 @@ def alert_fires(name):
 
 
 def the_guide_works_as_typed():
-    type_guide(read_guide(), HOME, os.environ)
+    mix_logins(HOSTS)
+    type_guide(read_guide(), HOME, reader_environment())
+    check_that_no_key_is_left(HOSTS)
     os.environ.update(sign_in(HOME + "/prod/admin/env"), **GIT)
     os.chdir(HOME + "/repo")
 
@@ -45,8 +50,8 @@ def ops_is_set_up_from_the_pages_that_the_guide_names():
     manual = Manual()
     account, timer_settings, place, start = (step.blocks[0].command for step in manual.steps("backup-timer"))
     for command in account, timer_settings:
-        sh(command.replace("ssh 10.0.0.1", "ssh ops"))
-    on("ops", "set -e\n" + place + start)
+        sh(as_reader(command.replace("ssh 10.0.0.1", "ssh ops")))
+    sh(as_reader("root-shell ops " + shlex.quote(place + start)))
     settings = re.search(r"^## Set up Prometheus\n.*?```yaml\n(.*?)```", manual.pages["monitor.md"], re.M | re.S)[1]
     write("ops", "/etc/prometheus/prometheus.yml", settings.replace("10.0.0.1:9100", "localhost:9100"))
 

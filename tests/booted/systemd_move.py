@@ -10,10 +10,12 @@ import collections
 import contextlib
 import json
 import os
+import shlex
 import subprocess
 import time
 from collections.abc import Iterator
 
+from booted.helpers.logins import as_reader, mix_logins
 from booted.helpers.systemd_machines import INSTALL, MEMBERS, all_members_are_up, attempt, eventually, on, reboot, run_steps, sh, ssh, write
 from lib.harness import wait_for
 from lib.loop import Loop, looping
@@ -69,7 +71,9 @@ PSQL = "psql -XqtA 'host=m1,m2 user=postgres target_session_attrs=read-write con
 
 
 def run(host: str, command: str) -> subprocess.CompletedProcess:
-    return attempt("set -e\n" + command if host == COMPUTER else ssh(host, "set -e\n" + command))
+    if host == MEMBERS[0]:  # the page asks for the client's variables there too
+        command = f"export COPSE_ENDPOINTS={os.environ['COPSE_ENDPOINTS']} COPSE_CLIENT_CA_FILE=/etc/etcd/tls/ca.pem\n{command}"
+    return attempt(as_reader("set -e\n" + command if host == COMPUTER else f"root-shell {host} {shlex.quote(command)}"))
 
 
 OPERATOR = Operator(run, MEMBERS, SEVERAL, PLAIN, WITH_TLS, WITH_PATRONI, AFTER_WRITES)
@@ -137,6 +141,7 @@ def configure_etcd(host: str) -> None:
 def patroni_runs_on_etcd() -> None:
     for host in "admin", *MEMBERS:
         on(host, INSTALL)
+    mix_logins(MEMBERS)
     sh("copse init made " + " ".join(f"{name}={address}" for name, address in ADDRESSES.items()))
     for host in MEMBERS:
         on(host, "mkdir -p /etc/etcd/tls")
@@ -211,7 +216,7 @@ def a_restore_stops_no_write() -> None:
         sh("copse backup monday.jsonl")
         on("m1", PATRONICTL + "pause --wait")
         for host in MEMBERS:
-            sh(f"scp monday.jsonl {host}:")
+            sh(as_reader(f"scp monday.jsonl {host}:"))
         OPERATOR.type("restore", 4, 6)
         OPERATOR.type("restart-patroni")
 

@@ -1,7 +1,9 @@
-"""type_password.py PASSWORD COMMAND... runs the command at a terminal, and plays the user who answers sudo's question."""
+"""type_password.py PASSWORD COMMAND... runs the command at a terminal, and plays the user who answers sudo's question.
+It prints the output without that question."""
 import contextlib
 import os
 import pty
+import re
 import sys
 
 PROMPT = b"[sudo] password for "
@@ -18,7 +20,7 @@ def main(password, *command):
             if shown.count(PROMPT) > answered:
                 answered += 1
                 os.write(terminal, password.encode() + b"\n")
-    sys.stdout.buffer.write(shown.replace(b"\r", b""))
+    sys.stdout.buffer.write(re.sub(re.escape(PROMPT) + rb"\w+: \n?", b"", shown.replace(b"\r", b"")))
     return os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
 
 

@@ -2,8 +2,9 @@
 import copy
 import re
 
+from booted.helpers.logins import SUDO_PASSWORD, add_user_with_sudo
 from booted.helpers.systemd_machines import attempt, eventually, mark_this_boot, on, sh, ssh, write
-from booted.procedures.site import ADMIN, MACHINE, SUDO_PASSWORD, SUDO_USER, Member
+from booted.procedures.site import ADMIN, MACHINE, Member
 from booted.procedures.steps import WITH_SUDO, Printed, Steps, address_of, job, procedure, type_here
 
 
@@ -41,18 +42,11 @@ def reuse(site, host):
         steps.type()
 
 
-def add_user_with_sudo(site, host):
-    """Its sudo does not find copse, as on some systems, and remembers no password."""
-    rule = "Defaults secure_path=/usr/sbin:/usr/bin:/sbin:/bin, timestamp_timeout=0\n%s ALL=%s ALL\n" % (SUDO_USER, "" if site.sudo_asks else "NOPASSWD:")
-    on(host, "useradd -m {0} && cp -r .ssh ~{0}/ && chown -R {0} ~{0} && echo {0}:{1} | chpasswd".format(SUDO_USER, SUDO_PASSWORD))
-    write(host, "/etc/sudoers.d/" + SUDO_USER, rule)
-
-
 def set_up(site, kind):
     sh("cp /mnt/copse.tar.gz . && tar -x -f copse.tar.gz -C /usr/local --strip-components=1")
     for host in MACHINE, *site.servers:
         if site.uses_sudo:
-            add_user_with_sudo(site, host)
+            add_user_with_sudo(host, site.sudo_asks)
         install(site, host)
     if kind == "discovery":
         discover(site)

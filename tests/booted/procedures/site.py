@@ -7,13 +7,13 @@ import re
 import time
 import urllib.parse
 
+from booted.helpers.logins import SUDO_USER, check_that_no_key_is_left
 from booted.helpers.systemd_machines import attempt, eventually, on, reboot, sh, ssh, write
 from lib.harness import wait_for
 from lib.procedure import has_worked
 
 ADMIN, MACHINE = "10.0.0.100", "10.0.0.11"
 SERVERS = ["10.0.0.%d" % n for n in range(1, 6)]
-SUDO_USER, SUDO_PASSWORD = "ada", "sesame"
 ACKNOWLEDGED = "/var/lib/acknowledged"
 # The writer names each key after the time of its write, so that an announced loss is a span of keys. All hosts share one clock.
 CLIENTS = {
@@ -197,13 +197,9 @@ class Site:
             assert not lost, "%s lacks %d of %d acknowledged writes, such as %s" % (member.name, len(lost), len(expected), min(lost))
         return len(expected)
 
-    def check_that_no_key_is_left(self):
-        for host in self.servers:
-            assert on(host, "grep -rlsa --exclude-dir=.ssh 'PRIVATE KEY' /home /root /tmp || :") == "", host
-
     def check(self):
         """Checks before the reboot too, because that would mend a client that is stuck. Returns how many writes there are."""
-        self.check_that_no_key_is_left()
+        check_that_no_key_is_left(self.servers)
         self.wait_until_up()
         self.read_members()
         self.check_clients()

@@ -9,7 +9,7 @@ from lib import quick_passwords
 from lib.harness import run, wait_for
 from lib.lan import Lan
 from lib.procedure import chains_of
-from system.week.helpers.lesson_pages import MACHINES, steps_of, type_steps
+from system.week.helpers.lesson_pages import MACHINES, steps_of, steps_of_one_file, type_steps
 from system.week.helpers.plain_hosts import COMPUTER, HOSTS, M1, M3, PlainHosts, with_stand_ins
 
 APP = """#!/bin/sh
@@ -111,7 +111,7 @@ def type_the_backup_page(reader):
 
 
 def type_one_file(reader):
-    reader.type_console(steps_of("one-file.md"))
+    reader.type_console(steps_of_one_file("ssh -n"))
     machines, loads = reader.lan.machines, "workers = 4\nworkers = 8\nworkers = 4\n"
     assert all(machines[host].log("app").startswith(loads) for host in MACHINES)
     reader.must("web3", "echo oops >/etc/app.conf && systemctl reload copse-pull@app")

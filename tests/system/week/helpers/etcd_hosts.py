@@ -45,7 +45,7 @@ class Operator:
                  "one database host": self.databases[:1], "each database host": self.databases, COMPUTER: [COMPUTER],
                  "each member that has lost its data": [], "the host of the backup timer": self.members[:1],
                  "each member that you can reach": self.members, "`m1`": self.members[:1], "`m2`": self.members[1:2], "`m3`": self.members[-1:]}
-        texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh -n m1": "ssh -n " + self.members[0], **self.texts}
+        texts = {"in m1 m2;": f"in {' '.join(self.members[:-1])};", "ssh -n m3": "ssh -n " + self.members[-1], **self.texts}
         found = []
         for block in self.manual.steps(name)[number - 1].blocks:
             assert set(block.conditions) <= set(CONDITIONS), block
