@@ -183,6 +183,13 @@ def test_a_lease_is_not_waited_for_if_nothing_can_help(server):
         assert status == 4, (command, failure, status, text)
 
 
+def test_a_denial_is_explained_only_if_the_command_fails_for_it(server):
+    for command, kind, wanted in (("lock @/l -- true", "DELETE /v2/leases/l", 76), ("lock -n 2 @/l -- false", "POST /v2/txn", 1)):
+        status, text, requests = Cell(server, command, kind, "401", STORM).run()
+        assert kind in requests
+        assert (status, "Guests may not do this" in text) == (wanted, wanted == 76), text
+
+
 def test_lock_tells_of_a_gateway_that_refuses_its_watch(server):
     cell = Cell(server, "lock @/held -- true", "GET /v2/keys/held wait", "gateway 403", 10 * STORM)
     _, text, requests = cell.run(until="Waiting for the cluster")
