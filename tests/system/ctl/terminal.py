@@ -121,6 +121,15 @@ def test_typing_does_not_count_against_the_time_limit(m):
         assert person.types(PASSWORD + "\n").ended() == 0
 
 
+def test_typing_a_value_does_not_count_against_the_time_limit(m):
+    with Mock(lambda request: request.reply(200, '{"action":"set","node":{"key":"/k"}}')) as mock, \
+            m.script("copse --no-sync --endpoints %s --total-timeout 10s set /k" % mock.url) as person:
+        person.sees("Reading the value")
+        m.ctl("set", "--ttl", "11", "/limit", "x")
+        wait_for(lambda: m.ask("GET", "/v2/keys/limit").status == 404, "the limit does not pass")
+        assert person.types("new\n" + CTRL_D).ended() == 0
+
+
 def test_only_a_person_is_warned_that_a_value_loses_its_first_line(m):
     m.file("value").write_text("one\ntwo")
     for line, stored, warns in (("copse -u root set /k <value", "two", True), ("copse -u root set /k <value 2>&1 | cat", "two", False),
