@@ -54,7 +54,7 @@ bool history_limit_refuses(const struct api_call *call, const struct txn_op *ops
     if (!is_recursive || voice_get() == VOICE_ETCD)
         return false;
     const struct past *past = version_past(view_version(call->view));
-    if (past == NULL || past->n_rules == 0)
+    if (past == NULL)
         return false;
 
     struct rule_use *uses = mem_zalloc(past->n_rules * sizeof *uses);
