@@ -3,7 +3,7 @@
 #include "client/program/shell.h"
 #include "deliver/destination/delivery.h"
 #include "deliver/files/files_survey.h"
-#include "test.h"
+#include "rig.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,28 +12,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-static char home[32];
 static struct err e;
 
-static void enter_home(void)
-{
-    strcpy(home, "/tmp/copse-test-XXXXXX");
-    ck_assert_int_eq(chdir(mkdtemp(home)), 0);
-}
-
-static void leave_home(void)
-{
-    ck_assert_int_eq(chdir("/"), 0);
-    ck_assert_int_eq(files_remove(AT_FDCWD, home), 0);
-}
-
 TEST_DEFAULTS(.setup = enter_home, .teardown = leave_home);
-
-static void sh(const char *text)
-{
-    ck_assert_msg(shell_run(&(struct shell_command){.purpose = "sh", .text = text}, &e) == 0,
-                  "%s: %s", text, e.text);
-}
 
 static enum prober_result finish(struct prober *p)
 {
