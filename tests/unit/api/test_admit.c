@@ -385,6 +385,19 @@ TEST(a_deletion_is_remembered_as_soon_as_the_limit_has_grown)
     ck_assert_ptr_nonnull(strstr(buf_cstr(&response), "\"written\":2,"));
 }
 
+TEST(below_a_temporary_directory_only_a_changed_key_counts_as_skipped)
+{
+    keep_history("/app", 0);
+    apply((struct store_op){
+        .verb = OP_PUT, .flags = OP_DIR | OP_HAS_TTL, .ttl_s = 60, .path = SPAN("/app/service")});
+    uint64_t index = put("/app/service/k", 1);
+    for (int changes = 0; changes < 2; changes++) {
+        ck_assert_int_eq(ask_at(V2_M_POST, "/v2/history/app/service/k?dryRun&to=", index), 200);
+        ck_assert_int_eq(strstr(buf_cstr(&response), "skippedKeys") != NULL, changes);
+        put("/app/service/k", 2);
+    }
+}
+
 /* The deletion takes 4.5 MB, and the steps take as much again, and need half of that to spare. */
 TEST(the_steps_of_a_rollback_must_not_push_their_target_out_of_the_last_hour, .times = 2)
 {
