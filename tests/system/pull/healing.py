@@ -129,6 +129,20 @@ def test_going_back_restores_modes_and_owners():
         assert content(m.dest) == good and rights() == {**before, "private/password": (0o640, *before["private/password"][1:])}
 
 
+def test_going_back_over_two_changes_restores_the_mode_of_a_removed_file():
+    health = "--health", "! grep -qs bad dest/conf"
+    with Service() as m:
+        m.store({"conf": "good", "run": "#!/bin/sh"})
+        m.pull(*health, *SHORT)
+        (m.dest / "run").chmod(0o755)
+        m.replace({"conf": "not yet proven"})
+        with m.watch(*health, *LONG):
+            wait_for(lambda: content(m.dest) == {"conf": b"not yet proven"}, "the first change")
+            m.store({"conf": "bad"})
+            wait_for(lambda: content(m.dest) == {"conf": b"good", "run": b"#!/bin/sh"}, "pull does not go back")
+        assert (m.dest / "run").stat().st_mode & 0o777 == 0o755
+
+
 def test_newest_live_data_outlast_a_restart_without_servers():
     with Service() as m:
         m.store({"a": "1"}, "/pool")
