@@ -3,12 +3,24 @@
 #include "deliver/destination/written_names.h"
 #include "rig.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 static struct spared spared;
 static int here;
 static struct err e;
+static int stuck_errno;
+
+/* A fake that cannot remove the name `stuck`, because root can remove any. */
+int unlinkat(int dir, const char *name, int flags)
+{
+    if (stuck_errno == 0 || strcmp(name, "stuck") != 0)
+        return (int)syscall(SYS_unlinkat, dir, name, flags);
+    errno = stuck_errno;
+    return -1;
+}
 
 static void setup(void)
 {
@@ -19,6 +31,7 @@ static void setup(void)
 
 static void teardown(void)
 {
+    stuck_errno = 0;
     json_decref(spared.written);
     close(here);
     leave_home();
@@ -138,4 +151,20 @@ TEST(only_an_equal_file_is_set_aside_once)
     ck_assert(has_others);
     has("aside", "'dir dir.'*' file file.'*' same text text.'*");
     sh("test ! -e tree");
+}
+
+/* EPERM comes from an immutable file, or from a sticky directory of another user. */
+TEST(our_file_is_set_aside_only_if_we_may_not_remove_it, .times = 3)
+{
+    static const int errnos[] = {EACCES, EPERM, EIO};
+    bool has_others, is_forbidden = errnos[_i] != EIO;
+
+    sh("mkdir tree aside; touch tree/own tree/stuck");
+    pull_has_written("own stuck");
+    stuck_errno = errnos[_i];
+    ck_assert_int_eq(mirror_set_aside(spared.written, at("tree"), at("aside"), &has_others, &e) ==
+                         0,
+                     is_forbidden);
+    ck_assert_int_eq(has_others, is_forbidden);
+    has("aside", is_forbidden ? "stuck" : "''");
 }
