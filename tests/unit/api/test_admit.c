@@ -189,6 +189,116 @@ TEST(a_transaction_that_only_reads_needs_a_current_tree)
     ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", body), WAITS);
 }
 
+/* Asks for the value of KEY so many times in one transaction. */
+static int get_in_transaction(const char *key, int times)
+{
+    SCOPED(buf) body = {0};
+    buf_lit(&body, "{\"then\":[");
+    for (int i = 0; i < times; i++)
+        buf_printf(&body, "%s{\"action\":\"get\",\"key\":\"%s\"}", i > 0 ? "," : "", key);
+    buf_lit(&body, "]}");
+    return ask(V2_M_POST, "/v2/txn", buf_cstr(&body));
+}
+
+TEST(the_values_that_a_transaction_reads_are_limited)
+{
+    put("/k", LIMIT_TXN_ANSWER_BYTES / 64);
+    ck_assert_int_eq(get_in_transaction("/k", 64), 200);
+    ck_assert_int_ne(get_in_transaction("/k", 65), 200);
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&response), "67108864"));
+}
+
+TEST(a_transaction_that_only_reads_needs_memory_for_its_whole_response, .times = 3)
+{
+    static char bytes[2 * MEMORY_HOLD_SMALL];
+    bool is_binary = _i == 1, fails = _i == 2;
+    int status = fails ? 412 : 200;
+    SCOPED(buf) body = {0};
+    struct memory_budget budget;
+
+    memset(bytes, is_binary ? 0xff : 'x', sizeof bytes);
+    apply((struct store_op){
+        .verb = OP_PUT, .path = SPAN("/k"), .value = span_make(bytes, sizeof bytes)});
+    buf_printf(&body, "{%s\"then\":[{\"action\":\"get\",\"key\":\"/k\"}]}",
+               fails ? "\"if\":[{\"key\":\"/k\",\"value\":\"other\"}]," : "");
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", buf_cstr(&body)), status);
+    size_t response_bytes = response.len;
+    ck_assert_uint_gt(response_bytes, sizeof bytes);
+
+    memory_budget_init(&budget, 4096 * MIB);
+    api.memory = &budget;
+    budget.spare_bytes = 2 * (response_bytes - 1); /* one response may take half of it */
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", buf_cstr(&body)), 507);
+    budget.spare_bytes = 2 * (response_bytes + 1000);
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", buf_cstr(&body)), status);
+    budget.promised_bytes = budget.limit_bytes;
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", buf_cstr(&body)),
+                     memory_ceiling(&budget) < UINT64_MAX ? 503
+                                                          : status); /* a sanitizer has none */
+    api.memory = NULL;
+}
+
+TEST(a_transaction_that_was_cut_off_is_refused, .times = 2)
+{
+    struct api_reply reply = reply_to(&(struct api_request){.method = V2_M_POST,
+                                                            .target = SPAN("/v2/txn"),
+                                                            .has_body = true,
+                                                            .body = SPAN("{\"then\":[]}"),
+                                                            .body_too_large = _i});
+    ck_assert_int_eq(reply.status, _i ? 400 : 200);
+    api_reply_fini(&reply);
+}
+
+TEST(a_malformed_request_is_refused_before_its_permission_is_checked)
+{
+    allow("", "");
+    ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/k?recursive=true", ""), 401);
+    ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/k?recursive=maybe", ""), 400);
+    ck_assert_ptr_null(strstr(buf_cstr(&response), "\"errorCode\":110"));
+    engine.shared = true;
+    engine.starting = true;
+    api.caught_up_index = API_NOT_CAUGHT_UP;
+    ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/k?recursive=true", ""), WAITS);
+    ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/k?recursive=maybe", ""), 400);
+}
+
+TEST(a_member_is_protected_if_it_has_accounts_or_waits_for_them)
+{
+    ck_assert_int_eq(api_protection(&api, 0), API_UNPROTECTED);
+    engine.starting = true;
+    ck_assert_int_eq(api_protection(&api, 0), API_PROTECTION_UNKNOWN);
+    api.needs_accounts = true;
+    ck_assert_int_eq(api_protection(&api, 0), API_PROTECTED);
+    api.needs_accounts = false;
+    allow("", "");
+    ck_assert_int_eq(api_protection(&api, 0), API_PROTECTED);
+}
+
+/* The index that a watch would name if it were refused for lack of a leader. */
+static uint64_t refusal_index(void)
+{
+    const struct api_request rq = {.method = V2_M_GET,
+                                   .target = SPAN("/v2/keys/k?wait=true&timeout=9")};
+    struct api_result out;
+    api_handle(&api, 0, &rq, &out);
+    ck_assert_int_eq(out.outcome, API_WATCH);
+    uint64_t index = out.watch.refusal_index;
+    watch_spec_fini(&out.watch);
+    return index;
+}
+
+/* A client would go on from an old index, and take old changes for new ones. */
+TEST(only_a_member_with_a_current_tree_names_its_index_in_a_refusal)
+{
+    uint64_t index = put("/k", 1);
+    api.caught_up_index = index + 1;
+    ck_assert_uint_eq(refusal_index(), 0);
+    api.caught_up_index = index;
+    ck_assert_uint_eq(refusal_index(), index);
+    engine.loading = true;
+    ck_assert_uint_eq(refusal_index(), 0);
+}
+
 /* Whether a watch of /db/, which began with the patterns BEFORE, goes on with those AFTER. */
 static bool watch_goes_on(const char *before, const char *after)
 {
@@ -413,4 +523,35 @@ TEST(the_steps_of_a_rollback_must_not_push_their_target_out_of_the_last_hour, .t
     ck_assert_int_eq(ask_at(V2_M_POST, "/v2/history/app?partial&to=", index),
                      has_room ? PROPOSED : 403);
     ck_assert(has_room || strstr(buf_cstr(&response), "this member's memory") != NULL);
+}
+
+/* Its pin does not keep those changes. Only a sanitizer is sure to see that it reads them. */
+TEST(a_listing_of_the_past_outlasts_the_changes_of_the_last_hour)
+{
+    SCOPED(buf) target = {0}, rest = {0};
+    struct api_result out;
+    remember_the_last_hour(MIB);
+    put("/app/a", 100000);
+    buf_printf(&target, "/v2/keys/app?recursive=true&at=%ju", (uintmax_t)put("/app/dir/k", 3));
+    remove_tree("/app");
+    const struct api_request rq = {.method = V2_M_GET, .target = buf_as_span(&target)};
+    api_handle(&api, 0, &rq, &out);
+    ck_assert_int_eq(out.outcome, API_STREAM);
+    past_keep_give_up_recent(engine.store);
+    while (api_listing_more(out.listing, &rest, MIB))
+        continue;
+    ck_assert_ptr_nonnull(strstr(buf_cstr(&rest), "\"key\":\"/app/dir/k\",\"value\":\"   \""));
+    api_listing_free(out.listing);
+    api_reply_fini(&out.reply);
+}
+
+TEST(a_key_of_the_past_is_not_leased_because_a_directory_above_its_rule_expires)
+{
+    keep_history("/service/web", 0);
+    apply((struct store_op){
+        .verb = OP_PUT, .flags = OP_DIR | OP_HAS_TTL, .ttl_s = 60, .path = SPAN("/service")});
+    uint64_t index = put("/service/web/k", 1);
+    put("/service/web/k", 2);
+    ck_assert_int_eq(ask_at(V2_M_GET, "/v2/keys/service/web?at=", index), 200);
+    ck_assert_ptr_null(strstr(buf_cstr(&response), "\"leased\""));
 }
