@@ -157,6 +157,8 @@ def test_one_change_to_all_rules_with_long_keys():
         for key in ("/h/%s/%d" % ("k" * 10000, n) for n in range(1000)):
             client.put(key)
             assert client.ask("PUT", "/v2/history" + key).status == 201
+        # The member forgets the writes before the rules, which it would otherwise list for as long as its memory has room for them.
+        assert client.ask("DELETE", "/v2/history/").status == 200
         assert client.ask("DELETE", "/v2/keys/h?recursive=true").status == 200
         assert client.ask("GET", "/v2/history/").status in (200, 503)
         assert len(client.read("/v2/history" + key)["changes"]) == 1
