@@ -61,17 +61,25 @@ def test_one_too_many_gets_503():
         with s:
             context = s.context()
             with contextlib.ExitStack() as crowd:
-                status = 200
+                status, admitted, refused = 200, 0, 0
                 while status == 200:
                     c = crowd.enter_context(s.connect())
                     c.sendall(GET)
                     status = head_of(c)[0]
-                for _ in range(70):  # more than the server refuses at a time
-                    with s.tls(context) as c:
-                        c.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                        c.sendall(GET)
-                        answer = answer_of(c)
+                    admitted += status == 200
+                # A file or connection from the server's start may close only now, and so make room for another client.
+                most = 4 if flags else admitted + 4
+                while refused < 70:  # more than the server refuses at a time
+                    c = crowd.enter_context(s.tls(context))
+                    c.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                    c.sendall(GET)
+                    answer = answer_of(c)
+                    admitted += answer[0] == 200
+                    assert admitted <= most
+                    if answer[0] != 200:
                         assert (answer[0], answer[2]) == (503, b"too many connections\n") and not c.recv(1), answer
+                        c.close()
+                        refused += 1
                 s.logs("http.crowded")
             wait_for(lambda s=s, context=context: s.get(context) == 200, "there is no room again")
 
