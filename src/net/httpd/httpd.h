@@ -125,6 +125,7 @@ struct httpd_response {
 /* What follows a piece of a streamed body. */
 enum httpd_next {
     HTTPD_MORE, /* on_room, as soon as there is room */
+    HTTPD_JOIN, /* the same, and the next piece shares a chunk and a write with this one */
     HTTPD_WAIT, /* nothing until httpd_stream_wake */
     HTTPD_END,  /* the end of the body */
     HTTPD_ABORT /* the connection closes, and the client sees that the body is incomplete */
