@@ -4,20 +4,27 @@
 #include "client/servers/members.h"
 #include "client/servers/reply.h"
 
+#include <string.h>
+
 bool bare_host_read(struct member_address *out, const char *word)
 {
     struct span host = span_of(word);
+    const char *after_brackets =
+        word[0] == '[' && strchr(word, ']') != NULL ? strchr(word, ']') : word;
+    const char *colon = strchr(after_brackets, ':');
+    bool has_two_colons = colon != NULL && colon != strrchr(word, ':');
 
     if (host.len > 2 && word[0] == '[' && word[host.len - 1] == ']')
         host = span_make(word + 1, host.len - 2);
-    return member_address_read_host(out, host, NULL) == 0;
+    return member_address_read_host(out, host, NULL) == 0 ||
+           (has_two_colons && member_address_read(out, span_of(word), "", NULL) == 0);
 }
 
 int bare_host_url(struct buf *out, const struct member_address *host, const json_t *members,
                   const char *id, struct buf *why)
 {
     struct peer_url model = {.scheme = SPAN("")};
-    bool differ = false;
+    bool has_port = host->ports[PEER_PORT] != 0, differ = false;
     json_t *m, *text;
     size_t i, k;
 
@@ -31,7 +38,8 @@ int bare_host_url(struct buf *out, const struct member_address *host, const json
 
             if (model.scheme.len == 0)
                 model = url;
-            differ |= !span_eq(url.scheme, model.scheme) || !span_eq(url.port, model.port);
+            differ |=
+                !span_eq(url.scheme, model.scheme) || (!has_port && !span_eq(url.port, model.port));
         }
     }
     if (model.scheme.len == 0) {
@@ -43,7 +51,10 @@ int bare_host_url(struct buf *out, const struct member_address *host, const json
     }
     buf_printf(out, "%.*s://", (int)model.scheme.len, model.scheme.ptr);
     member_address_host(out, host);
-    buf_printf(out, ":%.*s", (int)model.port.len, model.port.ptr);
+    if (has_port)
+        buf_printf(out, ":%u", host->ports[PEER_PORT]);
+    else
+        buf_printf(out, ":%.*s", (int)model.port.len, model.port.ptr);
     if (!differ)
         return 0;
     buf_printf(why,

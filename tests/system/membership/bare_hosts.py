@@ -65,6 +65,31 @@ def test_members_with_different_ports_need_a_whole_url():
         assert peer_urls(m) == [m.peer, "http://127.0.0.2:%d" % port(other)]
 
 
+def test_a_host_may_have_both_ports_as_for_serve():
+    with Member() as m:
+        ports = port(free_url()), port(free_url())
+        assert "already uses port" in m.ctl("member", "add", "m2", "localhost:%d:%d" % (port(m.peer), ports[1]), status=1).stderr
+        assert "peer URL" in m.ctl("member", "add", "m2", "127.0.0.1:%d" % ports[1], status=1).stderr
+        assert peer_urls(m) == [m.peer]
+        added = m.ctl("member", "add", "m2", "127.0.0.1:%d:%d" % ports)
+        assert "--address 127.0.0.1:%d:%d " % ports in added.stderr
+        assert peer_urls(m) == sorted([m.peer, "http://127.0.0.1:%d" % ports[1]])
+        m.ctl("member", "update", re.search(r"ID (\w+)", added.stdout)[1], "[::1]:%d:%d" % ports)
+        assert peer_urls(m) == [m.peer, "http://[::1]:%d" % ports[1]]
+
+
+def test_the_advised_client_port_is_free_on_that_host():
+    def advised(host):
+        new = {"id": "2", "name": "", "peerURLs": ["http://%s:7003" % host], "clientURLs": []}
+        old = {"id": "1", "name": "a", "peerURLs": ["http://127.0.0.1:7002"], "clientURLs": ["http://localhost:7001"]}
+        with MockMember((201, json.dumps(new))) as server:
+            server.get = lambda _: (200, json.dumps({"members": [old, new]}))
+            return re.search(r"--address (\S+)", copse("--endpoints", server.url, "--no-sync", "member", "add", "b", *new["peerURLs"])[1])[1]
+
+    assert advised("127.0.0.1") == "127.0.0.1:7000:7003"
+    assert advised("127.0.0.2") == "127.0.0.2:7002:7003"
+
+
 def test_a_host_may_be_a_name():
     with Member() as m:
         m.ctl("member", "add", "m2", "localhost")
