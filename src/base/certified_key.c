@@ -106,8 +106,8 @@ int certified_key_sign(struct certified_key *k, const struct certified_key *issu
     rc = rc < 0 ? rc : gnutls_x509_crt_set_key(crt, k->key);
     rc = rc < 0 ? rc : gnutls_x509_crt_set_subject_key_id(crt, k->key_id, sizeof(k->key_id));
     rc = rc < 0 ? rc : name_issuer(crt, issuer->certificate);
-    if (rc >= 0)
-        rc = gnutls_x509_crt_sign2(crt, issuer->certificate, issuer->key, GNUTLS_DIG_SHA256, 0);
+    if (rc >= 0) /* GnuTLS chooses the hash, because keys such as Ed25519 allow only one */
+        rc = gnutls_x509_crt_sign2(crt, issuer->certificate, issuer->key, GNUTLS_DIG_UNKNOWN, 0);
     return rc < 0 ? rc : certified_key_export(crt, out);
 }
 

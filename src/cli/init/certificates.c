@@ -178,11 +178,13 @@ int certificates_sign(const struct authority *a, const struct planned_member *m,
                       struct buf *certificate, struct err *e)
 {
     SCOPED(certified_key) issuer = {0}, id = {0};
-    int rc = certified_key_open(&issuer, &a->key, &a->certificate);
+    int rc = certified_key_open(&id, key, NULL);
 
-    rc = rc < 0 ? rc : certified_key_open(&id, key, NULL);
     rc = rc < 0 ? rc : describe_member(&id, m);
     rc = rc < 0 ? rc : add_hosts(&id, more_hosts);
+    if (explain(rc, "make a certificate", e) != 0)
+        return err_wrap(e, "%s/key.pem", m->name);
+    rc = certified_key_open(&issuer, &a->key, &a->certificate);
     rc = rc < 0 ? rc : issue(&id, &issuer, days, certificate);
-    return explain(rc, "make a certificate", e) == 0 ? 0 : err_wrap(e, "%s/key.pem", m->name);
+    return explain(rc, "sign with admin/ca-key.pem", e);
 }
