@@ -67,6 +67,25 @@ def test_a_rollback_outlasts_the_default_limits():
         assert m.get("/app/a") is None
 
 
+def test_a_rollback_whose_response_is_lost_ends():
+    """The server keeps answering on other connections, so only a limit can end the wait."""
+    with Member() as m, Relay(m.address) as relay:
+        m.put("/app/port", "80")
+        good = m.put("/app/port", "81") - 1
+
+        def lose_the_result(data):
+            if b'"written"' in data and b'"undone"' not in data:
+                relay.forget()
+                return b""
+            return data
+        relay.rewrite = lose_the_result
+        with lasts(15):
+            done = subprocess.run([m.program, "--no-sync", "--endpoints", relay.url, "--timeout", "1s", "rollback", "/app"],
+                                  env=environment(), capture_output=True, text=True, timeout=PATIENCE_S, check=False)
+        assert done.returncode == 4 and "the change may have been made" in done.stderr and "--to %d" % good in done.stderr, done
+        assert m.get("/app/port") == "80"
+
+
 def test_a_dry_run_that_times_out_has_changed_nothing():
     with Member() as m, Relay(m.address) as frozen:
         frozen.freeze()
