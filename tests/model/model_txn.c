@@ -48,7 +48,8 @@ struct model {
     struct naive naive;
 };
 
-static unsigned done, refused; /* transactions */
+static unsigned done, refused;   /* transactions */
+static unsigned shared, clashes; /* those with two appends to one queue, or a name that is taken */
 
 static uint64_t draw(struct model *m, uint64_t below)
 {
@@ -73,8 +74,24 @@ static struct key draw_key(struct model *m)
     return k;
 }
 
+/* Adds the name that an append will soon get, so that names clash. */
+static void add_future_name(struct model *m, struct key *k)
+{
+    k->len = k->len > 1 ? k->len : 0;
+    k->len += (uint8_t)sprintf(k->bytes + k->len, "/%020" PRIu64,
+                               m->naive.tree->index + 2 + draw(m, OPS));
+}
+
+/* Few, so that appends meet each other and the names that are taken. */
+static struct key draw_queue(struct model *m)
+{
+    return draw(m, 4) > 0 ? key_of(SPAN("/q")) : draw_key(m);
+}
+
 static struct span draw_value(struct model *m)
 {
+    if (draw(m, 3) == 0)
+        return span_make("427", 1 + draw(m, 3)); /* for additions */
     return span_make("xxyyzzxxyyzz", draw(m, 12));
 }
 
@@ -243,7 +260,7 @@ static void draw_op(struct model *m, struct txn_op *op, struct key *key, struct 
 {
     *key = draw_key(m);
     *op = (struct txn_op){.op = {.path = key_span(key)}};
-    switch (draw(m, 6)) {
+    switch (draw(m, 10)) {
     case 0:
         op->op.verb = OP_GET;
         return;
@@ -256,6 +273,20 @@ static void draw_op(struct model *m, struct txn_op *op, struct key *key, struct 
         break;
     case 3:
         op->op.exist = OP_EXIST_NO;
+        break;
+    case 4:
+    case 5:
+        *key = draw_queue(m);
+        op->op = (struct store_op){.verb = OP_POST, .path = key_span(key), .value = draw_value(m)};
+        return;
+    case 6:
+        op->op.verb = OP_INCR;
+        op->op.value = draw(m, 2) == 0 ? SPAN("1") : SPAN("-3");
+        return;
+    case 7:
+        *key = draw_queue(m);
+        add_future_name(m, key);
+        op->op.path = key_span(key);
         break;
     default:
         break;
@@ -283,6 +314,11 @@ static bool refills(const struct txn_list *l, unsigned first, unsigned second)
            b->exist != OP_EXIST_YES && is_or_contains(a->path, b->path);
 }
 
+static bool share_queue(const struct store_op *a, const struct store_op *b)
+{
+    return a->verb == OP_POST && b->verb == OP_POST && span_eq(a->path, b->path);
+}
+
 /* The rule as it is written, pair by pair. */
 static bool keys_apart(const struct txn_list *l)
 {
@@ -290,7 +326,7 @@ static bool keys_apart(const struct txn_list *l)
         struct span key = l->op[i].op.path;
         for (unsigned j = 0; l->op[i].op.verb != OP_GET && j < l->n; j++)
             if ((j != i && is_or_contains(key, l->op[j].op.path) && !refills(l, i, j) &&
-                 !refills(l, j, i)) ||
+                 !refills(l, j, i) && !share_queue(&l->op[i].op, &l->op[j].op)) ||
                 (l->op[j].lease.len > 0 && is_or_contains(key, l->op[j].lease)))
                 return false;
     }
@@ -457,6 +493,8 @@ static void do_transaction(struct model *m)
     if (judged == V2_OK || code == V2_OK || !names_above(want))
         REQUIRE_INT(judged, ==, code);
     *(code == V2_OK ? &done : &refused) += 1;
+    clashes += judged == V2_NODE_EXIST && list->n > 1 && span_starts(r.cause, SPAN("/q/"));
+    shared += judged == V2_OK && list->n > 1 && share_queue(&list->op[0].op, &list->op[1].op);
     for (unsigned i = 0; judged == V2_OK && i < list->n; i++) {
         store_apply_txn_op(m->store, &list->op[i], NOW, &r);
         compare_result(&r, &naive[i]);
@@ -618,6 +656,8 @@ static void run_seed(uint64_t seed)
 int main(int argc CP_UNUSED, char **argv)
 {
     uint64_t n = model_run_seeds(argv, SEEDS, run_seed);
-    printf("model_txn: %" PRIu64 " seeds, %u transactions done, %u refused\n", n, done, refused);
+    printf("model_txn: %" PRIu64 " seeds, %u transactions done (%u with appends to one queue), "
+           "%u refused (%u for a name in a queue)\n",
+           n, done, shared, refused, clashes);
     return 0;
 }

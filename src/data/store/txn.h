@@ -2,8 +2,9 @@
  * contains another key of that list. So no operation can make a later one impossible, all are
  * judged before the first change, and nothing ever has to be undone.
  *
- * One overlap is allowed, so that a value can become a directory and the reverse: a delete, and
- * later in the list set or create at or below its key. These cannot fail if the delete does not. */
+ * Two overlaps are allowed. One lets a value become a directory and the reverse: a delete, and
+ * later in the list set or create at or below its key. These cannot fail if the delete does not.
+ * The other is several appends to one queue, because each of them gets its own name. */
 #pragma once
 
 #include "base/buf.h"
@@ -34,10 +35,10 @@ struct txn_condition {
 };
 
 struct txn_op {
-    struct store_op op; /* PUT, DELETE or GET, without conditions of its own */
+    struct store_op op; /* without conditions of its own */
     struct span lease;  /* the key of the lease that the new node is bound to; empty: none */
     /* Set by txn_keys_apart: */
-    bool after_delete;      /* the allowed overlap */
+    bool after_delete;      /* the first allowed overlap */
     bool repeats_lease;     /* an earlier operation names the same lease */
     unsigned next_of_lease; /* the position of the next one that does, or 0 */
 };

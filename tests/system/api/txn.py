@@ -367,5 +367,38 @@ def test_only_reading_shows_no_foreign_value():
             assert response.status == status and "hush" not in response.text
 
 
+def append(queue, value, **more):
+    return dict(action="append", key=queue, value=value, **more)
+
+
+def test_appends_and_additions():
+    with Member() as server:
+        index = server.put("/n", "40")
+        status, answer = txn(server, then=[append("/q", "a"), dict(action="incr", key="/n", value="2", window=600), append("/q", "b", ttl=600),
+                                           dict(action="incr", key="/new", value="-1")])
+        assert status == 200 and [(r["node"]["key"], r["node"]["value"], r["node"].get("ttl")) for r in answer["results"]] == [
+            ("/q/%020d" % (index + 1), "a", None), ("/n", "42", 600), ("/q/%020d" % (index + 3), "b", 600), ("/new", "-1", None)]
+        index = server.put("/text")
+        for code, operation in [(600, dict(action="incr", key="/text", value="1")), (104, append("/text", "a")), (209, write("/q/k")),
+                                (209, append("/q/below", "a")), (209, dict(action="incr", key="/n", value="x")),
+                                (209, dict(action="incr", key="/n", value="1", window=0)), (209, write("/k", window=5))]:
+            assert txn(server, then=[append("/q", "c"), operation])[1]["errorCode"] == code, operation
+        assert server.index() == index
+
+
+def test_an_appended_key_is_judged_under_the_name_that_it_would_get():
+    with Member() as server:
+        server.put("/read")
+        for ahead, clashes in (1, False), (2, True), (3, True), (4, False):
+            queue = "/q%d" % ahead
+            taken = "%s/%020d" % (queue, server.index() + 1 + ahead)
+            index = server.put(taken)
+            status, answer = txn(server, then=[write("/k"), dict(action="get", key="/read"), append(queue, "a"), append(queue, "b")])
+            if clashes:
+                assert (answer["errorCode"], answer["cause"], answer["index"], server.index()) == (105, taken, index, index)
+            else:
+                assert status == 200, answer
+
+
 if __name__ == "__main__":
     sys.exit(run())
