@@ -85,10 +85,25 @@ void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const 
     api_error(out, code, span_of(cause), index);
 }
 
-/* BODY is a JSON object. Clients of etcd compare its other fields, so those stay as they are. */
-static void add_detail(struct buf *body, struct span user, const struct grant_ask *ask)
+void api_add_detail(struct api_reply *out, struct span text)
 {
-    struct buf text = {0};
+    struct buf *body = &out->body;
+    if (voice_get() == VOICE_ETCD)
+        return;
+    struct span end = span_ends(buf_as_span(body), SPAN("\n")) ? SPAN("}\n") : SPAN("}");
+    body->len -= end.len;
+    api_json_text(body, "detail", text);
+    buf_span(body, end);
+}
+
+void api_add_ttl(struct api_reply *out, int64_t ttl_s)
+{
+    buf_printf(&out->headers, "X-Copse-TTL: %" PRId64 "\r\n", ttl_s > 0 ? ttl_s : 0);
+}
+
+static void explain_lack(struct api_reply *out, struct span user, const struct grant_ask *ask)
+{
+    SCOPED(buf) text = {0};
     buf_span(&text, user);
     buf_lit(&text, " is logged in, but lacks ");
     if (ask->need == GRANT_ROOT) {
@@ -101,11 +116,7 @@ static void add_detail(struct buf *body, struct span user, const struct grant_as
         if (ask->recursive)
             buf_lit(&text, " and all keys below it");
     }
-    struct span end = span_ends(buf_as_span(body), SPAN("\n")) ? SPAN("}\n") : SPAN("}");
-    body->len -= end.len;
-    api_json_text(body, "detail", buf_as_span(&text));
-    buf_span(body, end);
-    buf_fini(&text);
+    api_add_detail(out, buf_as_span(&text));
 }
 
 void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask)
@@ -118,8 +129,7 @@ void api_tell_lack(struct api_reply *out, const struct caller *caller, const str
 
     if (caller->kind != CALLER_USER || ask->need == GRANT_NEVER)
         return;
-    if (voice_get() == VOICE_PLAIN)
-        add_detail(&out->body, caller->user, ask);
+    explain_lack(out, caller->user, ask);
     buf_printf(header, "X-Copse-Lacks: %s", rights[ask->need]);
     if (ask->need == GRANT_READ || ask->need == GRANT_WRITE) {
         struct span key = ask->key.len > 0 ? ask->key : SPAN("/");

@@ -7,7 +7,7 @@
 import socket
 import sys
 
-from lib.harness import PATIENCE_S, run
+from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
 from system.api.helpers.keys_connection import Keys
 
@@ -78,11 +78,35 @@ def test_time_to_live_stays():
         assert patch(b"incr=1&ttl=2000")["expiration"] > first["expiration"]
 
 
+def test_a_window_ends_although_the_client_keeps_asking():
+    with Member() as server:
+        def add():
+            return server.ask("PATCH", "/v2/keys/n", "incr=1&window=1").json["node"]
+        first = add()
+        assert first["ttl"] == 1
+        wait_for(lambda: add()["createdIndex"] != first["createdIndex"], "the window never ends")
+
+
+def test_a_window_tells_the_seconds_that_are_left():
+    with Member() as server:
+        assert "X-Copse-TTL" not in server.ask("PATCH", "/v2/keys/n?raw", "incr=1").headers
+        first = server.ask("PATCH", "/v2/keys/n?raw", "incr=1&window=600")  # a key without a TTL gets one
+        assert (first.body, first.headers["X-Copse-TTL"]) == (b"2", "600")
+        expiration = server.node("/n")["expiration"]
+        for later in server.ask("PATCH", "/v2/keys/n?raw", "incr=1&window=9000"), server.ask("GET", "/v2/keys/n?raw"):
+            assert later.body == b"3" and 0 < int(later.headers["X-Copse-TTL"]) <= 600
+        node = server.ask("PATCH", "/v2/keys/n", "incr=1&window=9000").json["node"]
+        assert node["expiration"] == expiration and 0 < node["ttl"] <= 600
+        server.put("/n")
+        assert "X-Copse-TTL" not in server.ask("GET", "/v2/keys/n?raw").headers
+
+
 def test_what_patch_refuses():
     rows = [
         ("/n", b"incr=1&value=2", (), 400, 209), ("/n", b"incr=1&prevExist=true", (), 400, 209),
         ("/n", b"incr=1&prevValue=1", (), 400, 209), ("/n", b"incr=1&dir=true", (), 400, 209),
         ("/n", b"incr=1", [("If-Match", "*")], 400, 209), ("/n", b"incr=1&ttl=x", (), 400, 202),
+        ("/n", b"incr=1&window=0", (), 400, 209), ("/n", b"incr=1&window=1h", (), 400, 209), ("/n", b"incr=1&window=5&ttl=5", (), 400, 209),
         ("/d", b"incr=1", (), 403, 102), ("/n/x", b"incr=1", (), 400, 104), ("/", b"incr=1", (), 400, 107),
         ("/n", b"", (), 405, None), ("/n", b"value=1", (), 405, None), ("/n?raw", None, (), 405, None),
         ("/n", b"%zz", (), 405, None), ("/" + "n/" * 2000, b"", (), 405, None), ("/" + "n/" * 2000, b"incr=1", (), 414, None),
@@ -95,7 +119,8 @@ def test_what_patch_refuses():
             assert response.status == status, (path[:20], form, response.status, response.body)
             assert code is None or response.json["errorCode"] == code, (path, form, response.body)
             if status == 405:
-                assert (response.headers["Allow"], response.body) == ("HEAD,GET,PUT,POST,DELETE", b"Method Not Allowed\n"), response.headers.items()
+                assert response.headers["Allow"] == "HEAD,GET,PUT,POST,DELETE", response.headers.items()
+                assert response.body.startswith(b"Method Not Allowed\n") and b"incr=" in response.body
         for method in "GET", "PUT", "POST", "DELETE":  # it must not store an empty value
             assert client.ask(method, "/n?incr=1", b"")[0] == 400, method
         assert client.ask("GET", "/n?raw").body == b"1"
