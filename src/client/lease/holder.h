@@ -19,7 +19,3 @@ const char *holder_name(void);
 const char *holder_value(const struct opts *o);
 /* Runs the command to its end. Returns 0, or errno if it could not be started. */
 int holder_run(struct holder *h, const char *const *command) CP_MUST_CHECK;
-/* Returns the exit status of the command. If a signal has killed it, we die of the same one. A
- * calling script stops at Ctrl-C only if it gets SIGINT too, and it got none while the job had the
- * terminal. */
-enum exit_status holder_end_as_command(const struct holder *h);
