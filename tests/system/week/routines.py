@@ -148,14 +148,17 @@ def install(day, program):
 
 @step(MEMBER_IS_AWAY)
 def upgrade(day):
-    """Unless the day has begun with the previous release, it goes back to that first."""
-    if day.program != day.previous:
+    """If the day has already had an upgrade, it goes back first, and in the end finishes the upgrade."""
+    goes_back = day.program != day.previous
+    if goes_back:
         day.story.append("  go back to the previous release")
         install(day, day.previous)
         day.check_logs([MEMBER_IS_AWAY], len(day.faults))
     day.story.append("  install this release")
     day.type("backup", "backup", "before-upgrade.jsonl", asked=day.asked())
     install(day, os.environ["COPSE"])
+    if goes_back:
+        day.type("root", "member", "finish-upgrade", asked=day.asked())
 
 
 @step(MEMBER_IS_AWAY, ALL_ARE_AWAY, CLUSTER_ID_IS_NEW)
@@ -248,12 +251,16 @@ def walk(seed, options):
     with OrdinaryDay(chance, previous) as day:
         if chance.random() < 0.3:
             order.sort(key=lambda routine: routine is not upgrade)
+        order = order[:options.steps]
+        if upgrade in order[1:]:
+            order.insert(0, upgrade)  # only a cluster that the previous release has founded can go back
+        if upgrade in order:
             day.program = previous
             for m in day.all:
                 m.program = previous
         try:
             day.set_up()
-            for routine in order[:options.steps]:
+            for routine in order:
                 day.chance = random.Random("%d %s" % (seed, routine.__name__))  # so that timing in one step changes no other
                 day.take(routine)
         except Exception as e:
