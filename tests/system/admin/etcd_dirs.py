@@ -26,6 +26,7 @@ def check(name, source, top):
         check_keys(s, want["key"])
         check_events(s, want)
         check_accounts(s, want)
+        assert s.ask("GET", "/v2/status").json["featureLevel"] == 6
 
 
 def test_a_log_alone():
@@ -71,6 +72,7 @@ def test_a_cluster():
         with Member("--data-dir", new) as s:
             check_keys(s, want["key"])
             check_events(s, want)
+            s.put("/new", "x&mode=600")  # there is no upgrade to finish
 
 
 def test_a_single_snapshot():
