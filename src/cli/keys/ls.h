@@ -1,0 +1,10 @@
+/* The listing of one key, which ls and stat share. */
+#pragma once
+
+#include "cli/keys/key_read.h"
+
+/* Prints the listing in the format of --output, or the reason of a failure. */
+enum exit_status ls_print(struct session *s, const struct opts *o, const char *key);
+/* Prints its lines while they arrive. With KEPT, it appends them there instead, each after its sort
+ * key: see listed_names.h. */
+int ls_list(const struct key_reading *r, struct buf *kept, struct fail *f) CP_MUST_CHECK;
