@@ -1,8 +1,12 @@
 #include "replica.h"
 
 #include "cluster/state/proposal.h"
+#include "data/codec/dump_recent.h"
 #include "data/codec/load.h"
+#include "data/codec/load_recent.h"
 #include "store_look.h"
+
+#define CLUSTER_ID 1
 
 static uint64_t zero(void *ctx CP_UNUSED)
 {
@@ -81,6 +85,29 @@ struct replica *replica_start(struct span snapshot)
     state_machine_restore(&r->state, &loaded, &mark);
     load_result_fini(&loaded);
     return r;
+}
+
+void replica_save_recent(struct replica *r, struct buf *out)
+{
+    struct dump_past lines;
+    state_machine_publish(&r->state);
+    buf_clear(out);
+    if (dump_recent_begin(&lines, out, store_pin(r->state.store, 0), CLUSTER_ID)) {
+        for (struct node_rest rest = {0}; dump_past_line(&lines, out, &rest);)
+            while (rest.value.len > 0)
+                dump_continue_node(out, &rest);
+        dump_past_fini(&lines);
+    }
+    store_unpin(r->state.store, 0);
+}
+
+bool replica_load_recent(struct replica *r, struct span lines)
+{
+    struct load_recent *load = load_recent_new(r->state.store, CLUSTER_ID);
+    size_t half = lines.len / 2; /* so that a line is usually fed in two parts */
+    if (load_recent_feed(load, span_make(lines.ptr, half)))
+        load_recent_feed(load, span_from(lines, half));
+    return load_recent_finish(load);
 }
 
 void replica_install(struct replica *r, struct span snapshot)

@@ -19,5 +19,9 @@ enum v2_code replica_apply(struct replica *r, const struct command *c);
 void replica_dump(struct replica *r, struct buf *out);
 /* A member that starts from SNAPSHOT. */
 struct replica *replica_start(struct span snapshot);
+/* Publishes, and writes to OUT what a clean stop saves of the recent changes, if anything. */
+void replica_save_recent(struct replica *r, struct buf *out);
+/* For a member from replica_start. Returns false if LINES are malformed. */
+bool replica_load_recent(struct replica *r, struct span lines);
 /* The leader has sent SNAPSHOT. */
 void replica_install(struct replica *r, struct span snapshot);

@@ -37,7 +37,7 @@ static void refuse(const struct past_rule *rule, uint64_t bytes, struct api_repl
 {
     SCOPED(buf) cause = {0};
     buf_printf(&cause,
-               "this deletion would empty the key history, and could not be undone. Delete the "
+               "this deletion is too large for the key history, so it has no undo. Delete the "
                "keys in parts, or first give copse history the option --off, or the options "
                "--keep %" PRIu64 "s --max-bytes %" PRIu64 "M, for the directory ",
                rule->age_s, ((bytes + rule->used) >> 20) + 1);

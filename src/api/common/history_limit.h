@@ -1,6 +1,6 @@
-/* history_limit: a rule drops all its changes for a transaction that exceeds its size, and then
- * that transaction too. A recursive deletion is what a rule is there to undo, so it is refused
- * instead. This looks only at rules, which are the same on all members. */
+/* history_limit: a rule does not keep a transaction that exceeds its size. A recursive deletion is
+ * what a rule is there to undo, so it is refused instead. This looks only at rules, which are the
+ * same on all members. */
 #pragma once
 
 #include "api/common/call.h"

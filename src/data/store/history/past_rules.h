@@ -25,8 +25,8 @@ const struct past *past_rules(const struct store *s);
 enum v2_code past_rules_judge(struct store *s, const struct past_op *op, struct store_result *out);
 /* Does what was judged possible. */
 void past_rules_apply(struct store *s, const struct past_op *op, int64_t wall_ns);
-/* Drops the oldest changes of the rule at that position until it is within BYTES. Returns it. */
-const struct past_rule *past_rules_fit(struct store *s, unsigned at, uint64_t bytes);
+/* Drops the oldest changes of the rule at that position until it is within BYTES. */
+void past_rules_fit(struct store *s, unsigned at, uint64_t bytes);
 
 /* When a trim is due, by the cluster's time, or STORE_NEVER. May be early, never late. */
 int64_t past_rules_next_trim(const struct store *s);
@@ -37,5 +37,7 @@ void past_rules_trim(struct store *s, int64_t stamp_ns, int64_t wall_ns);
 
 /* Notes that the index has just jumped from FROM, the state at WALL_NS. Makes a trim due. */
 void past_rules_open_gap(struct store *s, uint64_t from, int64_t wall_ns);
+/* For a store that is fresh from a snapshot: the rule of KEY, if it has one, began at OLDEST. */
+void past_rules_note_whole(struct store *s, struct span key, uint64_t oldest);
 /* Call it when the rules were replaced by those of a snapshot. */
 void past_rules_schedule(struct store *s);

@@ -6,9 +6,9 @@
 
 enum { LIMIT = 10000 };
 
-/* Writes BYTES to each of the KEYS in one entry. Returns the key of the rule that this has emptied.
+/* Writes BYTES to each of the KEYS in one entry. Returns the key of the rule that cannot keep it.
  */
-static struct span emptied_by(struct store *s, const char *keys, int bytes)
+static struct span overflowed_by(struct store *s, const char *keys, int bytes)
 {
     SCOPED(buf) value = {0};
     struct store_result r;
@@ -27,7 +27,7 @@ static struct span emptied_by(struct store *s, const char *keys, int bytes)
     return rule != NULL ? past_rule_key(rule) : SPAN("none");
 }
 
-TEST(a_rule_without_changes_does_not_count_as_emptied)
+TEST(a_rule_without_changes_does_not_count_as_too_small)
 {
     struct store *s = store_new();
 
@@ -37,8 +37,8 @@ TEST(a_rule_without_changes_does_not_count_as_emptied)
         (void)store_burn(s);
         past_rules_apply(s, &op, NOW);
     }
-    ck_assert_span_eq(emptied_by(s, "/a/k /c/k", 1), SPAN("none"), "around /b");
-    ck_assert_span_eq(emptied_by(s, "/b/k", LIMIT), SPAN("/b"), "too large");
+    ck_assert_span_eq(overflowed_by(s, "/a/k /c/k", 1), SPAN("none"), "around /b");
+    ck_assert_span_eq(overflowed_by(s, "/b/k", LIMIT), SPAN("/b"), "too large");
     store_publish(s);
     store_free(s);
 }
