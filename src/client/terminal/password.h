@@ -6,6 +6,10 @@
 #define PASSWORD_INPUT_BYTES 4096 /* of a file, or of a line on standard input */
 #define PASSWORD_PROMPT      "Password: "
 
+#define PASSWORD_VARIABLE_UNUSED "COPSE_PASSWORD is not used, because a password file is named too."
+
+/* COPSE_PASSWORD without a line end; empty if that is unset. It is not for mem_free. */
+struct span password_from_variable(void);
 /* Returns the only line of the file, or NULL with the reason in WHY. Further lines may hold only
  * white space. Spaces within the line are kept, because they can belong to the password. */
 char *password_read(const char *path, struct buf *why);

@@ -130,13 +130,26 @@ def test_typing_a_value_does_not_count_against_the_time_limit(m):
         assert person.types("new\n" + CTRL_D).ended() == 0
 
 
-def test_only_a_person_is_warned_that_a_value_loses_its_first_line(m):
+def test_a_value_never_loses_its_first_line_to_the_password(m):
     m.file("value").write_text("one\ntwo")
-    for line, stored, warns in (("copse -u root set /k <value", "two", True), ("copse -u root set /k <value 2>&1 | cat", "two", False),
-                                ("copse -u root set /k x <value", "x", False), ("etcdctl -u root set /k <value", "two", False),
-                                ("echo pw >pw; copse -u root set /k <value --password-file pw", "one\ntwo", False)):
+    m.file("pw").write_text(PASSWORD)
+    m.ctl("set", "/k", "old")
+    for line in ("copse -u root set /k <value", "cat value | copse -u root update /k", "copse -u root mk --in-order /q <value",
+                 "copse -u root --password-file /dev/stdin set /k <pw", "copse -u root --password-file /dev/stdin push --format raw - /k <pw"):
         with m.script(line) as person:
-            assert person.ended() == 0 and m.get("/k") == stored and ("--password-file" in person.screen) == warns
+            assert person.ended() == 1 and "would both come from standard input" in person.screen and m.get("/k") == "old"
+    for line, stored in (("copse -u root set /k x <value", "x"), ("etcdctl -u root set /k <value", "two"),
+                         ("copse -u root set /k <value --password-file pw", "one\ntwo")):
+        with m.script(line) as person:
+            assert person.ended() == 0 and m.get("/k") == stored and "standard input" not in person.screen
+
+
+def test_a_value_may_follow_a_password_that_the_server_checks(m):
+    m.secure()
+    with m.script(r"printf 'one\ntwo' | copse -u root set /k") as person:
+        assert person.ended() == 4 and "was taken as the password" in person.screen and m.get("/k") == "v"
+    with m.script(r"printf '%s\none\ntwo' | copse -u root set /k" % PASSWORD) as person:
+        assert person.ended() == 0 and "standard input" not in person.screen and m.get("/k") == "one\ntwo"
 
 
 def test_ctrl_c_at_the_prompt_stops_the_script(m):
