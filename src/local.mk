@@ -14,7 +14,7 @@ service_archives = src/libservice.a src/libcli.a src/libclient.a $(server_archiv
 commands_archives = src/libcommands.a src/libdeliver.a $(service_archives)
 # A program gets only those that it calls.
 LIBS = @LIBS@ -Wl,--as-needed $(MHD_LIBS) $(RAFT_LIBS) $(JANSSON_LIBS) $(CURL_LIBS) $(GNUTLS_LIBS) $(YAML_LIBS) $(CRYPT_LIBS) \
-	-lunistring
+	-lunistring -lresolv
 
 bin_PROGRAMS += src/copse
 src_copse_SOURCES = src/main.c

@@ -20,75 +20,38 @@
 
 _Static_assert(DNS_NAME_BYTES > NS_MAXDNAME, "room for every name");
 
-/* An answer being read; `at` never passes `end`. */
-struct reader {
-    const unsigned char *start, *end, *at;
-};
+/* The data of an SRV record has a priority, a weight, a port, and then the target. */
+#define SRV_PORT_AT   (2 * NS_INT16SZ)
+#define SRV_TARGET_AT (3 * NS_INT16SZ)
 
-static bool skip(struct reader *r, size_t n)
+static bool read_service(const ns_msg *answer, const ns_rr *record, struct dns_service *s)
 {
-    if ((size_t)(r->end - r->at) < n)
+    const unsigned char *data = ns_rr_rdata(*record);
+
+    if (ns_rr_rdlen(*record) <= SRV_TARGET_AT)
         return false;
-    r->at += n;
-    return true;
+    s->port = ns_get16(data + SRV_PORT_AT);
+    return dn_expand(ns_msg_base(*answer), data + ns_rr_rdlen(*record), data + SRV_TARGET_AT,
+                     s->host, sizeof(s->host)) >= 0;
 }
 
-static bool read_u16(struct reader *r, unsigned *out)
+static int read_answer(const unsigned char *bytes, int len, struct dns_service **out, unsigned *n)
 {
-    const unsigned char *p = r->at;
-    if (!skip(r, 2))
-        return false;
-    *out = (unsigned)p[0] << 8 | p[1];
-    return true;
-}
+    ns_msg answer;
+    ns_rr record;
 
-static bool read_name(struct reader *r, char name[DNS_NAME_BYTES])
-{
-    int n = dn_expand(r->start, r->end, r->at, name, DNS_NAME_BYTES);
-    return n >= 0 && skip(r, (size_t)n);
-}
-
-/* Header and questions; *answers is how many records follow. */
-static bool read_head(struct reader *r, unsigned *answers)
-{
-    char name[DNS_NAME_BYTES];
-    unsigned questions;
-    if (!skip(r, 4) || !read_u16(r, &questions) || !read_u16(r, answers) || !skip(r, 4))
-        return false;
-    for (unsigned i = 0; i < questions; i++)
-        if (!read_name(r, name) || !skip(r, 4))
-            return false;
-    return true;
-}
-
-/* One record, read to its end; *IS_SERVICE tells whether S is set. */
-static bool read_record(struct reader *r, bool *is_service, struct dns_service *s)
-{
-    char name[DNS_NAME_BYTES];
-    unsigned type, bytes;
-    if (!read_name(r, name) || !read_u16(r, &type) || !skip(r, 6) || !read_u16(r, &bytes))
-        return false;
-    struct reader data = *r;
-    *is_service = type == ns_t_srv;
-    if (!skip(r, bytes))
-        return false;
-    data.end = r->at;
-    return !*is_service ||
-           (skip(&data, 4) && read_u16(&data, &s->port) && read_name(&data, s->host));
-}
-
-static int read_answer(struct reader r, struct dns_service **out, unsigned *n)
-{
-    unsigned answers;
-    bool is_service;
-    if (!read_head(&r, &answers))
+    if (ns_initparse(bytes, len, &answer) != 0)
         return ERR_MALFORMED;
-    for (unsigned i = 0; i < answers; i++) {
+    for (int i = 0; i < ns_msg_count(answer, ns_s_an); i++) {
+        if (ns_parserr(&answer, ns_s_an, i, &record) != 0)
+            return ERR_MALFORMED;
+        if (ns_rr_type(record) != ns_t_srv)
+            continue;
         *out = mem_realloc(*out, (*n + 1) * sizeof(**out));
-        if (!read_record(&r, &is_service, &(*out)[*n]))
+        if (!read_service(&answer, &record, &(*out)[*n]))
             return ERR_MALFORMED;
         /* The target "." says that there is no such service (RFC 2782). */
-        *n += is_service && (*out)[*n].host[0] != '\0';
+        *n += (*out)[*n].host[0] != '\0';
     }
     return *n > 0 ? 0 : ERR_NOT_FOUND;
 }
@@ -101,7 +64,7 @@ int dns_services(const char *name, struct dns_service **out, unsigned *n)
     int bytes = res_search(name, ns_c_in, ns_t_srv, answer, sizeof(answer));
     if (bytes < 0)
         return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA ? ERR_NOT_FOUND : ERR_NET;
-    int rv = read_answer((struct reader){answer, answer + bytes, answer}, out, n);
+    int rv = read_answer(answer, bytes, out, n);
     if (rv != 0) {
         mem_free(*out);
         *out = NULL;
