@@ -1,6 +1,6 @@
 /* queue: claims a job of a queue, and removes it.
  *
- * A job is an in-order key DIR/NAME. A worker claims it with a hidden lease beside it, and only the
+ * base/proto/queue_names.h defines jobs and claims. This worker's claim is a lease, and only the
  * holder of that lease removes the job. So if the response to a removal is lost and the job is
  * gone, it was ours. A full store refuses leases. A job that is only printed is then removed on
  * condition that nobody has a claim, and a lost response leaves a doubt.
