@@ -74,7 +74,7 @@ static void try_import(struct span bytes)
 
     CP_ASSERT(pwrite(fd, bytes.ptr, bytes.len, 0) == (ssize_t)bytes.len);
 
-    int rc = tree_input_read(&in, fd, 0, &why);
+    int rc = tree_input_read(&in, fd, TREE_INPUT_LIMITS, 0, &why);
 
     CP_ASSERT((rc == 0) == (why.len == 0));
     tree_input_fini(&in);

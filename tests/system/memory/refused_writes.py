@@ -60,7 +60,8 @@ def writes(m):
     ]
 
 
-LEFT_OUT = {("PUT", "/config/local/log"), ("POST", "/v2/auth/users/ann?check=true")}  # they change no data
+# They change no data. A new cluster has no upgrade to finish.
+LEFT_OUT = {("PUT", "/config/local/log"), ("POST", "/v2/auth/users/ann?check=true"), ("POST", "/v2/finish-upgrade")}
 
 
 def state(m):

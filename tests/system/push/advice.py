@@ -78,7 +78,7 @@ def test_no_deletion_is_advised_past_canaries_or_of_a_lock():
         refusal = "/d/a is a directory on the server, but a value in the source; nothing was written\n"
         assert user.types("copse push --canary 1 d /d").stderr == refusal
         assert m.ask("POST", "/v2/leases/d/a/_lock", "ttl=900").status < 300
-        assert user.types("copse push d /d").stderr == refusal
+        assert user.types("copse push d /d").stderr.endswith("it has excluded keys or a live lock; nothing was written\n")
         assert User(m, shell, REPO + "; copse set --ttl 900 /d/a/b 1").types("copse push d /d").stderr == refusal
         assert User(m, shell, REPO + "; copse set /d/a/_hidden 1").types("copse push d /d").stderr == refusal
 

@@ -113,7 +113,7 @@ static void read_input(struct tree_input *in, const char *text)
     ck_assert_int_eq(pipe(ends), 0);
     ck_assert_int_eq(write(ends[1], text, strlen(text)), (ssize_t)strlen(text));
     close(ends[1]);
-    ck_assert_msg(tree_input_read(in, ends[0], NOW_NS, &why) == 0, "%s", buf_cstr(&why));
+    ck_assert_msg(tree_input_read(in, ends[0], TREE_INPUT_LIMITS, NOW_NS, &why) == 0, "%s", buf_cstr(&why));
     close(ends[0]);
     buf_fini(&why);
 }

@@ -169,7 +169,7 @@ TEST(input, .times = CP_COUNT(inputs))
     ck_assert_int_eq(write(ends[1], inputs[_i].text, strlen(inputs[_i].text)),
                      (ssize_t)strlen(inputs[_i].text));
     close(ends[1]);
-    if (tree_input_read(&in, ends[0], 1800000000 * NS_PER_S, &got) == 0) {
+    if (tree_input_read(&in, ends[0], TREE_INPUT_LIMITS, 1800000000 * NS_PER_S, &got) == 0) {
         for (size_t i = 0; i < in.entries.count; i++) {
             buf_span(&got, in.entries.nodes[i].key);
             buf_char(&got, ' ');
@@ -180,6 +180,37 @@ TEST(input, .times = CP_COUNT(inputs))
     tree_input_fini(&in);
     close(ends[0]);
     buf_fini(&got);
+}
+
+/* Returns the complaint about TEXT, which the caller finishes. */
+static struct buf read_within(struct span text, struct tree_input_limits limits)
+{
+    struct tree_input in;
+    struct buf why = {0};
+    int ends[2];
+
+    ck_assert_int_eq(pipe(ends), 0);
+    ck_assert_int_eq(write(ends[1], text.ptr, text.len), (ssize_t)text.len);
+    close(ends[1]);
+
+    int rc = tree_input_read(&in, ends[0], limits, 0, &why);
+
+    ck_assert((rc == 0) == (why.len == 0));
+    tree_input_fini(&in);
+    close(ends[0]);
+    return why;
+}
+
+TEST(an_input_may_reach_its_limits_but_not_pass_them)
+{
+    const struct span text = SPAN("{\"key\":\"/a\",\"value\":\"\"}\n{\"key\":\"/b\",\"value\":\"\"}\n");
+    SCOPED(buf) at_both = read_within(text, (struct tree_input_limits){2, 48});
+    SCOPED(buf) keys = read_within(text, (struct tree_input_limits){1, 48});
+    SCOPED(buf) bytes = read_within(text, (struct tree_input_limits){2, 47});
+
+    ck_assert_str_eq(buf_cstr(&at_both), "");
+    ck_assert(span_starts(buf_as_span(&keys), SPAN("the input has more than 1 keys")));
+    ck_assert(span_starts(buf_as_span(&bytes), SPAN("the input has more than 47 bytes")));
 }
 
 TEST(paths)
