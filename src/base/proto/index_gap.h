@@ -2,6 +2,17 @@
  * used twice. */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
+/* A restore raises the index of its backup by a random amount between one and two of these. */
 #define INDEX_GAP UINT64_C(100000000)
+/* Two restores of one backup are further apart than this in 998 of 1000 cases. */
+#define INDEX_JUMP_MIN (INDEX_GAP / 1000)
+
+/* Whether a store may have lost data between two linearizable reads that returned these indexes.
+ * On a restored store, very many writes look the same as another restore. */
+static inline bool index_gap_lies_between(uint64_t before, uint64_t after)
+{
+    return after < before || (after >= INDEX_GAP && after - before > INDEX_JUMP_MIN);
+}

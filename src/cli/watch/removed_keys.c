@@ -4,6 +4,10 @@
 #include "client/requests/fetch_tree.h"
 #include "client/tree/key_path.h"
 
+#include <inttypes.h>
+
+#define EMPTY_ENTRIES_MAX 100 /* of a directory that can count as empty */
+
 /* Sets the empty `part` to what `e` removes of the watched key. Returns false if that is nothing.
  * quirk: among past events, a watch of /web2 also finds the removal of /web. */
 static bool find_part(const struct waiter *w, const struct event_reply *e, struct buf *part)
@@ -49,6 +53,36 @@ static void spare_returned(struct session *s, const struct waiter *w, const char
         spare_newer(gone, e.node, index);
 }
 
+/* Whether `node` is a directory that has no key, or only hidden ones as its own entries. */
+static bool lacks_keys(const json_t *node)
+{
+    const json_t *entries = json_object_get(node, "nodes"), *entry;
+    size_t i;
+
+    json_array_foreach(entries, i, entry)
+    {
+        if (!node_is_dir(entry) || node_number(entry, "count") > 0)
+            return false;
+    }
+    return node_is_dir(node) && json_array_size(entries) <= EMPTY_ENTRIES_MAX;
+}
+
+/* Whether the key history shows that `part` had no keys before the change `index`. The event itself
+ * is the same for an empty directory and for a full one. */
+static bool was_empty(struct session *s, const char *part, uint64_t index)
+{
+    SCOPED(buf) dir = {0};
+    SCOPED(event_reply) e = {0};
+    SCOPED(fail) f = {0};
+
+    buf_printf(&dir, "%s/", part); /* whoever may read only what is in /app may not list /app */
+
+    SCOPED(key_request) r = {.key = buf_cstr(&dir), .is_past = true, .base.is_fresh = true};
+
+    buf_printf(&r.query, "at=%" PRIu64 "&depth=1&keys&limit=%d", index - 1, EMPTY_ENTRIES_MAX + 1);
+    return key_request_send(s, &r, &e, NULL, &f) == 0 ? lacks_keys(e.node) : fail_is_missing(&f);
+}
+
 void removed_keys_queue(struct session *s, struct waiter *w, const struct event_reply *e)
 {
     uint64_t index = node_number(e->node, "modifiedIndex");
@@ -57,19 +91,16 @@ void removed_keys_queue(struct session *s, struct waiter *w, const struct event_
     if (!find_part(w, e, &part))
         return;
 
-    json_auto_t *gone = known_keys_within(w->known.marks, buf_as_span(&part));
-    json_t *mark;
+    json_auto_t *gone = json_object();
     const char *key;
+    json_t *unused;
 
-    if (index <= w->unknown_until && !key_check_was_missing(w->check, index))
+    KEY_TABLE_FOREACH (known, &w->known.marks, buf_as_span(&part))
+        json_object_set_new_nocheck(gone, known->bytes, json_null());
+    if (index <= w->unknown_until && !key_check_was_missing(w->check, index) &&
+        !was_empty(s, buf_cstr(&part), index))
         json_object_set_new_nocheck(gone, buf_cstr(&part), json_null());
-    if (json_object_size(gone) > 0 && !w->directories)
+    if (json_object_size(gone) > 0)
         spare_returned(s, w, buf_cstr(&part), index, gone);
-    json_object_foreach(gone, key, mark)
-    {
-        if (w->directories)
-            known_keys_note(&w->known, key, NULL);
-        else
-            known_keys_queue(&w->known, e->action, key, index);
-    }
+    json_object_foreach(gone, key, unused) known_keys_queue(&w->known, e->action, key, index);
 }

@@ -78,8 +78,10 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
             putchar('\n');
             fflush(stdout);
         }
-        if (shown)
+        if (shown) {
             print_show_event(&e, s->output);
+            known_keys_note(&w.known, &e);
+        }
         event_reply_fini(&e);
     }
     key_check_end(w.check);

@@ -5,13 +5,13 @@ import contextlib
 import os
 import pathlib
 import re
-import shutil
 import sys
 
 from lib.background import Background
 from lib.harness import needs, run, wait_for
-from lib.member import Etcd, Member, Proxy, copse
+from lib.member import Etcd, Member, Proxy
 from lib.relay import Relay
+from system.watch.helpers.replace_store import replace_store
 
 SHOW = "--", "sh", "-c", 'echo "$ETCD_WATCH_ACTION $ETCD_WATCH_KEY"; [ "$ETCD_WATCH_VALUE" != stop ]'
 SHORT_HISTORY = "--history-events", "10"
@@ -65,15 +65,6 @@ def catch_up(m, *options, key="/app"):
 
 def fail(m, *options, key="/app"):
     return m.ctl("exec-watch", "--index-file", m.dir + "/index", *options, key, *SHOW, status=1)
-
-
-def wipe(m, backup=None):
-    m.stop()
-    shutil.rmtree(m.data)
-    if backup:
-        status, text = copse("restore", "--data-dir", m.data, backup)
-        assert status == 0, text
-    m.start()
 
 
 # ---- keys that go with their directory ----
@@ -165,7 +156,72 @@ def test_a_user_may_read_only_the_key():
             assert "110: " in m.ctl("watch", *how, "/dir", status=4).stderr
 
 
+def test_a_single_watch_outlasts_the_removal_of_a_directory_without_keys():
+    for user in None, "ann:annpw":
+        with Member() as m:
+            for directory in "empty", "nested/empty", "full/empty":
+                m.ask("PUT", "/v2/keys/app/" + directory, "dir=true")
+            for key in "hidden/_k", "full/sub/k":
+                m.put("/app/" + key)
+            if user:
+                m.enable_accounts(ann=(["/app/*"], []))
+            with Background(m.ctl_words(*(["-u", user] if user else []), "watch", "-r", "/app")) as watch:
+                wait_for(m.watchers, "the watch")
+                for directory in "empty", "nested", "hidden", "full":
+                    remove(m, "/app/" + directory)
+                assert (watch.ended(), watch.text()) == (0, "[delete] /app/full\nPrevNode.Value: \n")
+
+
+def test_without_a_key_history_any_directory_may_have_had_keys():
+    with Member() as m:
+        m.ctl("history", "--off", "/")
+        after = "--after-index=%d" % m.put("/app/dir/k")
+        remove(m, "/app/dir")
+        assert m.ctl("watch", after, "-r", "/app").stdout.startswith("[delete] /app/dir\n")
+
+
+def test_a_removal_takes_no_key_with_a_similar_name():
+    """In the order of bytes, some of these names lie between the directory and its keys."""
+    with Member() as m:
+        for name in "c/k", "d-/k", "d.", "d/a", "d/a-", "d/z/k", "d0", "dd/k":
+            m.put("/app/" + name)
+        with Follower(m) as follower:
+            remove(m, "/app/d")
+            assert follower.news() == ["delete /app/d/a", "delete /app/d/a-", "delete /app/d/z/k"]
+
+
 # ---- gaps ----
+
+class CutInFirstLook(Relay):
+    """Passes on the first stream only up to the text END, and is cut from then on."""
+
+    def __init__(self, target, end):
+        self.end, self.is_in_stream = end, False
+        super().__init__(target)
+
+    def rewrite(self, data):
+        self.is_in_stream = self.is_in_stream or b"x-ndjson" in data
+        if not self.is_in_stream or self.end is None or self.end not in data:
+            return data
+        data, self.end, self.is_cut = data[:data.index(self.end) + len(self.end)], None, True
+        return data
+
+
+def test_changes_during_a_first_look_that_is_cut_off_are_reported():
+    for end in b"\r\n\r\n", b'"index":0}\n', b'"/app/b"', b'"sync"':
+        with Member() as m, CutInFirstLook(m.address, end) as link:
+            for name in "a", "b", "c":
+                m.put("/app/" + name)
+            with Background(m.ctl_words("--endpoints", link.url, "exec-watch", "/app", *SHOW)) as client:
+                wait_for(lambda link=link: link.is_cut, "the first look")
+                m.put("/app/a")  # its event follows all that the relay passes on
+                wait_for(lambda link=link: not link.count_open(), "the cut")
+                remove(m, "/app/b")
+                m.put("/app/new")
+                link.heal()
+                client.says("/app/new")
+                assert changes(client.text()) == ["set /app/a", "delete /app/b", "set /app/new"]
+
 
 def change_in_a_gap(m, events):
     m.ask("PUT", "/v2/keys/app/beat", "refresh=true&prevExist=true&ttl=900")
@@ -207,16 +263,16 @@ def test_a_wipe_deletes_nothing_but_a_restore_does():
         m.put("/app/later")
         overrun(m)
         assert catch_up(m)[0] == ["get /app/later", "get /app/saved"]
-        wipe(m)
+        replace_store(m)
         assert catch_up(m)[0] == []
         overrun(m)
         news, text = catch_up(m)
         assert news == [] and "no longer known" in text
-        wipe(m, m.dir + "/backup")
+        replace_store(m, m.dir + "/backup")
         assert catch_up(m)[0] == ["delete /app/later"]
         m.put("/app/again")
         assert catch_up(m)[0] == ["set /app/again"]
-        wipe(m, m.dir + "/backup")
+        replace_store(m, m.dir + "/backup")
         m.put("/app/saved", "new")  # this time, the server falls behind the watcher
         assert catch_up(m)[0] == ["delete /app/again", "set /app/saved"]
 
@@ -321,6 +377,70 @@ def test_a_crash_between_the_two_files_loses_no_names():
         for _ in range(2):  # an index file that the user puts back is no crash
             assert catch_up(m)[0] == ["set /app/k"]
             index.write_bytes(earlier)
+
+
+def attempt(m, fails_at, ending="exit 1"):
+    """Runs exec-watch with an index file until its program has acted on the key FAILS_AT. Returns what the program has got."""
+    script = 'echo "$ETCD_WATCH_ACTION $ETCD_WATCH_KEY"; [ "$ETCD_WATCH_KEY" != %s ] || %s' % (fails_at, ending)
+    return changes(m.ctl("exec-watch", "--index-file", m.dir + "/index", "/app", "--", "sh", "-c", script, status=None).stdout)
+
+
+def test_a_pass_goes_on_where_it_stopped():
+    for ending in "exit 1", "kill -9 $PPID":
+        with Member(*SHORT_HISTORY) as m:
+            for name in "abcd":
+                m.put("/app/dir/" + name)
+            assert attempt(m, "/app/dir/b", ending) == ["get /app/dir/a", "get /app/dir/b"]
+            assert catch_up(m)[0] == ["get /app/dir/b", "get /app/dir/c", "get /app/dir/d"]
+            for name in "abc":
+                m.put("/app/dir/" + name)
+            overrun(m)
+            assert attempt(m, "/app/dir/b", ending) == ["set /app/dir/a", "set /app/dir/b"]
+            assert catch_up(m)[0] == ["set /app/dir/b", "set /app/dir/c"]
+            remove(m, "/app/dir")
+            assert attempt(m, "/app/dir/c", ending) == ["delete /app/dir/a", "delete /app/dir/b", "delete /app/dir/c"]
+            assert catch_up(m)[0] == ["delete /app/dir/c", "delete /app/dir/d"]
+
+
+def test_a_key_is_known_before_its_program_runs():
+    for ending in "exit 1", "kill -9 $PPID":
+        with Member(*SHORT_HISTORY) as m:
+            for name in "abc":
+                m.put("/app/" + name)
+            attempt(m, "/app/b", ending)
+            remove(m, "/app")
+            news, text = catch_up(m)
+            assert news == ["delete /app/a", "delete /app/b"] and "Warning" not in text
+            m.put("/app/live")
+            assert attempt(m, "/app/live", ending) == ["set /app/live"]
+            remove(m, "/app/live")
+            overrun(m)
+            assert catch_up(m)[0] == ["delete /app/live"]
+
+
+def test_removing_the_index_file_ends_a_first_pass():
+    with Member() as m:
+        for name in "ab":
+            m.put("/app/" + name)
+        attempt(m, "/app/b")
+        os.remove(m.dir + "/index")
+        assert catch_up(m)[0] == ["get /app/a", "get /app/b"]
+
+
+def test_an_index_file_of_release_3_works():
+    """Its lines lack the founding id, which the first run adds."""
+    with Member() as m:
+        m.put("/app/dir/k")
+        save_as_release_2(m)
+        pathlib.Path(m.dir, "index.keys").write_text('"/app" tree\n[%d,{"/app/dir/k":1},0]\n' % m.index(), encoding="ascii")
+        remove(m, "/app/dir")
+        news, text = catch_up(m)
+        assert news == ["delete /app/dir/k"] and "Warning" not in text
+        seen = m.index()
+        replace_store(m)
+        m.put("/app/new")
+        overrun(m, seen)
+        assert catch_up(m)[0] == ["set /app/new"]
 
 
 def save_as_release_2(m):
