@@ -9,6 +9,7 @@ enum answer_stage {
     ANSWER_BEGUN,    /* the client gets the member's head */
     ANSWER_FOREIGN,  /* it is from another cluster, so the call ends there */
     ANSWER_DECLINED, /* the member stops, or is full or sick, so the read goes elsewhere */
+    ANSWER_FORGOTTEN, /* it has done nothing, because it lacks a past that another may remember */
 };
 
 struct answer {
@@ -16,6 +17,7 @@ struct answer {
     struct call *call;
     const struct request_head *request;
     bool may_go_elsewhere; /* set by the owner: it is a read, and there is another member to ask */
+    bool may_ask_others;   /* the same for a request of any method, which this member has refused */
 
     size_t head_bytes;
     enum answer_stage stage;

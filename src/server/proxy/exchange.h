@@ -21,6 +21,8 @@ struct exchange {
     struct endpoints_walk walk;
     unsigned tried;            /* endpoints */
     struct endpoint *endpoint; /* that is asked */
+    /* The first one that has forgotten the past. If no other one answers, it is asked again. */
+    struct endpoint *forgetful;
     uint64_t frozen_before_ns; /* of that endpoint, when the call began */
     uint64_t called_s;
     bool was_repeated; /* the call to that endpoint */
