@@ -14,6 +14,7 @@
 /* Operations of each of the two lists. */
 #define TXN_OPS_MAX           4096
 #define TXN_MESSAGE_BYTES_MAX 1024
+#define TXN_ROLLBACK_WORD     "rollback" /* begins the message of each rollback */
 #define TXN_TOO_LARGE         "the values that it reads and replaces exceed %d bytes; split it"
 
 enum txn_asks {
@@ -22,6 +23,10 @@ enum txn_asks {
     TXN_CREATED = 1u << 2,
     TXN_MODIFIED = 1u << 3,
     TXN_TREE = 1u << 4,
+    /* From feature level 6 on, with TXN_TREE: the condition also holds if its txn_digest is
+     * equal. TXN_PERMANENT makes that digest cover more. */
+    TXN_DIGEST = 1u << 5,
+    TXN_PERMANENT = 1u << 6,
 };
 
 /* All that is asked for must be equal. */
@@ -32,6 +37,7 @@ struct txn_condition {
     struct span value;
     uint64_t created, modified;
     uint64_t tree; /* as node_tree_index; 0 matches a missing key */
+    uint64_t digest;
 };
 
 struct txn_op {
@@ -55,7 +61,14 @@ struct txn {
     struct txn_list then, otherwise;
     bool has_otherwise;  /* else a condition that fails is an error */
     struct span message; /* UTF-8, for kept history; needs feature level 5 unless empty */
+    bool is_rollback;    /* for kept history; needs feature level 6 */
 };
+
+/* The word that the server puts before the message of a rollback does not count. */
+static inline size_t txn_message_bytes_max(bool is_rollback)
+{
+    return TXN_MESSAGE_BYTES_MAX + (is_rollback ? SPAN(TXN_ROLLBACK_WORD ": ").len : 0);
+}
 
 /* Frees the lists and leaves T empty. */
 void txn_fini(struct txn *t);

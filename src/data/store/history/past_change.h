@@ -7,6 +7,7 @@
 #pragma once
 
 #include "base/buf.h"
+#include "data/store/history/past_kind.h"
 #include "data/store/pool.h"
 #include "data/store/read.h"
 
@@ -27,6 +28,7 @@ struct past_change {
     uint16_t user_len;
     uint16_t message_len; /* only the first change of a transaction in each rule has the message */
     uint8_t action;       /* enum v2_action */
+    uint8_t kind;         /* enum past_kind */
     char text[];
 };
 

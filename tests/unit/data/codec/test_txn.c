@@ -60,15 +60,22 @@ TEST(same_again)
 }
 
 /* Whatever can be read is written to the same bytes. */
-TEST(damaged, .times = 2)
+TEST(damaged, .times = 3)
 {
     struct txn *t = mem_zalloc(sizeof *t);
     struct buf packed = {0};
     fill(t);
     if (_i == 1)
         t->condition[0].asks |= TXN_TREE;
+    if (_i == 2) {
+        t->is_rollback = true;
+        t->condition[0] = (struct txn_condition){
+            .key = SPAN("/a"), .asks = TXN_TREE | TXN_DIGEST | TXN_PERMANENT, .digest = 9};
+    }
     enum command_kind kind = txn_pack(&packed, t);
-    ck_assert_int_eq(kind, _i == 1 ? COMMAND_LARGE_TXN : COMMAND_TXN);
+    ck_assert_int_eq(kind, _i > 0 ? COMMAND_LARGE_TXN : COMMAND_TXN);
+    ck_assert(txn_is_good(kind, buf_as_span(&packed)));
+    ck_assert_int_eq(txn_needs_level_6(kind, buf_as_span(&packed)), _i == 2);
     txn_fini(t);
     for (size_t n = 0; n < packed.len; n++)
         ck_assert(!unpack_copy(kind, span_make(packed.ptr, n), t));

@@ -1,0 +1,46 @@
+#!/usr/bin/env python3
+# suites: quick address thread
+"""Services that write their temporary keys do not make a rollback fail. A change of what it has judged still does."""
+import sys
+
+from lib.harness import run
+from lib.loop import Loop, looping
+from lib.member import Member
+
+
+def test_a_rollback_succeeds_beside_heartbeats(m):
+    """One worker writes into the directory whose keys return, and they are too many for a condition each."""
+    keys = ["/app/conf/k%d" % n for n in range(1000)]
+    m.put("/app/workers/w1", "0&ttl=600")
+    m.put("/app/conf/beat", "0&ttl=600")
+    with looping(Loop(m.put, key, "up&ttl=600") for key in ("/app/workers/w1", "/app/conf/beat")):
+        for option in None, "--to", "--change":
+            good, bad = (int(m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": key, "value": value} for key in keys]})
+                             .headers["X-Etcd-Index"]) for value in ("good", "bad"))
+            words = [option, str(bad if option == "--change" else good)] if option else []
+            assert "1000 written" in m.ctl("rollback", *words, "/app").stdout and m.get(keys[-1]) == "good"
+
+
+def test_if_match_ignores_only_the_temporary_keys_that_stay(m):
+    writes = [  # what happens between the plan and the rollback, and the status of the rollback
+        ("PUT", "/beat", "value=2&ttl=600", 200),
+        ("PUT", "/new-beat", "value=1&ttl=600", 200),
+        ("DELETE", "/beat", None, 200),
+        ("PUT", "/same", "value=2", 412),
+        ("PUT", "/new", "value=1", 412),
+        ("DELETE", "/same", None, 412),
+        ("PUT", "/same", "value=1&ttl=600", 412),
+        ("PUT", "/port", "value=81", 412),
+    ]
+    for n, (method, name, body, status) in enumerate(writes):
+        key = "/app%d" % n
+        for pair in ("/beat", "1&ttl=600"), ("/same", "1"), ("/port", "80"), ("/port", "81"):
+            m.put(key + pair[0], pair[1])
+        plan = m.ask("POST", "/v2/history%s?dryRun" % key).json
+        assert m.ask(method, "/v2/keys" + key + name, body).status in (200, 201)
+        response = m.ask("POST", "/v2/history%s?to=%d" % (key, plan["to"]), headers={"If-Match": '"%d"' % plan["treeIndex"]})
+        assert (response.status, m.get(key + "/port")) == (status, "80" if status == 200 else "81"), (method, name, body)
+
+
+if __name__ == "__main__":
+    sys.exit(run(each=Member))
