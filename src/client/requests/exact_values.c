@@ -1,0 +1,197 @@
+#include "client/requests/exact_values.h"
+
+#include "base/base64.h"
+#include "base/num.h"
+#include "base/proto/v2.h"
+#include "client/requests/key_request.h"
+#include "client/terminal/preview.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+static void set_bytes(json_t *node, struct span bytes)
+{
+    SCOPED(buf) text = {0};
+
+    base64_encode(&text, bytes);
+    json_object_set_new(node, "value64", json_stringn_nocheck(buf_cstr(&text), text.len));
+}
+
+/* Reads the key of `node` with the parameter `flag`, as it was at `index`, or as it is now if that
+ * is 0. Returns -ENODATA if the server has no such value, or another error with `f` set. */
+static int read_key(struct session *s, const json_t *node, const char *flag, uint64_t index,
+                    struct http_reply *reply, struct fail *f)
+{
+    struct time_limit limit = s->client.limit;
+    struct key_request r = {
+        .base.limit = &limit, .key = node_text(node, "key").ptr, .is_past = index > 0};
+
+    if (!opts_get(s->global, "total-timeout")->set) /* only the default starts again for each */
+        limit.end_ns = 0;
+    if (index > 0)
+        pair_number(&r.query, "at", index);
+    pair_number(&r.query, "minIndex", node_number(node, "modifiedIndex"));
+    pair_bool(&r.query, flag, true);
+
+    int rc = key_request_exchange(s, &r, reply, f);
+
+    key_request_fini(&r);
+    if (rc == 0)
+        rc = reply_check(reply, f);
+    if (rc == 0)
+        return 0;
+    return rc == -ENOTSUP || f->code == V2_KEY_NOT_FOUND || f->code == V2_NOT_FILE ||
+                   f->code == V2_NOT_DIR || f->code == V2_EVENT_INDEX_CLEARED
+               ? -ENODATA
+               : rc;
+}
+
+/* etcd ignores raw, and sends no ETag. */
+static int restore_from_key(struct session *s, json_t *node, struct fail *f)
+{
+    SCOPED(http_reply) reply = {0};
+    uint64_t modified;
+    int rc = read_key(s, node, "raw", 0, &reply, f);
+
+    if (rc != 0)
+        return rc;
+    if (!reply_etag_index(&reply, &modified) || modified != node_number(node, "modifiedIndex"))
+        return -ENODATA;
+    set_bytes(node, buf_as_span(&reply.body));
+    return 0;
+}
+
+/* A raw value of the past has no ETag, so another read must show that it is the right one. */
+static int restore_from_history(struct session *s, json_t *node, uint64_t index, struct fail *f)
+{
+    SCOPED(http_reply) listed = {0}, raw = {0};
+    SCOPED(event_reply) past = {0};
+    int rc = read_key(s, node, "keys", index, &listed, f);
+
+    if (rc != 0 || (rc = reply_event(&listed, &past, f)) != 0)
+        return rc;
+    if (node_number(past.node, "modifiedIndex") != node_number(node, "modifiedIndex"))
+        return -ENODATA;
+    if ((rc = read_key(s, node, "raw", index, &raw, f)) == 0)
+        set_bytes(node, buf_as_span(&raw.body));
+    return rc;
+}
+
+/* The key had this value at `index`. Sets `f` only for an error, which is -ENODATA if the server no
+ * longer has the value. */
+static int restore(struct session *s, json_t *node, uint64_t index, struct fail *f)
+{
+    if (!node_has_lost_bytes(node))
+        return 0;
+
+    SCOPED(fail) own = {0};
+    uint64_t modified = node_number(node, "modifiedIndex");
+    int rc = modified > 0 ? restore_from_key(s, node, &own) : -ENODATA;
+
+    if (rc == -ENODATA && modified > 0)
+        rc = restore_from_history(s, node, num_max(index, modified), &own);
+    if (rc == -ENODATA) {
+        fail_clear(&own);
+        buf_lit(&own.text, "the value of ");
+        preview_text(&own.text, node_text(node, "key"));
+        buf_lit(&own.text, " is not UTF-8, and its bytes cannot be read: it has changed since, or "
+                           "the server is etcd");
+    }
+    if (rc != 0) {
+        fail_fini(f);
+        *f = own;
+        own = (struct fail){0};
+    }
+    return rc;
+}
+
+static void restore_or_warn(struct session *s, json_t *node, uint64_t index)
+{
+    SCOPED(buf) key = {0};
+    SCOPED(fail) f = {0};
+
+    if (restore(s, node, index, &f) == 0)
+        return;
+    json_object_set_new(node, "value", json_null());
+    preview_text(&key, node_text(node, "key"));
+    fprintf(stderr,
+            "Warning: a value of %s is left out, because it is not UTF-8, and its bytes could not "
+            "be read.\n",
+            buf_cstr(&key));
+}
+
+static void restore_old_value(struct session *s, json_t *change)
+{
+    uint64_t index = node_number(json_object_get(change, "node"), "modifiedIndex");
+
+    restore_or_warn(s, json_object_get(change, "prevNode"), num_excess(index, 1));
+}
+
+static bool shows_old_value(const struct session *s, const struct event_reply *e)
+{
+    return strcmp(s->output, "simple") != 0 || strcmp(e->action, "delete") == 0;
+}
+
+/* Only JSON shows the children of a directory. The JSON reader has limited their depth. */
+int exact_values_of_read(struct session *s, json_t *node, uint64_t index, struct fail *f)
+{
+    const json_t *children = json_object_get(node, "nodes");
+    int rc = restore(s, node, index, f);
+
+    for (size_t i = 0; session_wants_json(s) && i < json_array_size(children); i++) {
+        int child_rc = exact_values_of_read(s, json_array_get(children, i), index, f);
+
+        if (child_rc != 0 && child_rc != -ENODATA)
+            return child_rc;
+        rc = child_rc != 0 ? child_rc : rc;
+    }
+    return rc;
+}
+
+int exact_values_take_read(struct session *s, const struct http_reply *reply,
+                           struct event_reply *out, struct fail *f)
+{
+    int rc = reply_event(reply, out, f);
+    uint64_t index;
+
+    if (rc != 0)
+        return rc;
+    if (!num_u64(buf_as_span(&reply->at), &index))
+        index = out->index;
+    return exact_values_of_read(s, json_object_get(out->root, "node"), index, f);
+}
+
+int exact_values_of_event(struct session *s, struct event_reply *e, struct fail *f)
+{
+    int rc = exact_values_of_read(s, json_object_get(e->root, "node"), 0, f);
+
+    if (rc == 0 && shows_old_value(s, e))
+        restore_old_value(s, e->root);
+    return rc;
+}
+
+void exact_values_of_write(struct session *s, struct event_reply *e, const struct span *written)
+{
+    json_t *node = json_object_get(e->root, "node");
+
+    if (written != NULL && node_has_lost_bytes(node))
+        set_bytes(node, *written);
+    restore_or_warn(s, node, 0);
+    if (shows_old_value(s, e))
+        restore_old_value(s, e->root);
+}
+
+bool exact_values_of_list(struct session *s, json_t *changes)
+{
+    bool had_lost = false;
+
+    for (size_t i = 0; i < json_array_size(changes); i++) {
+        json_t *change = json_array_get(changes, i), *node = json_object_get(change, "node");
+
+        had_lost = had_lost || node_has_lost_bytes(node) ||
+                   node_has_lost_bytes(json_object_get(change, "prevNode"));
+        restore_or_warn(s, node, 0);
+        restore_old_value(s, change);
+    }
+    return had_lost;
+}
