@@ -3,6 +3,7 @@
 #include "cli/watch/key_check.h"
 #include "cli/watch/watch.h"
 #include "client/program/program.h"
+#include "client/requests/exact_values.h"
 #include "client/requests/fetch_tree.h"
 #include "client/requests/key_request.h"
 #include "client/session/print.h"
@@ -38,6 +39,25 @@ static bool needs_heading(const struct session *s, const struct opts *o, const s
     return (is_below || node_is_dir(e->node)) && strcmp(s->output, "simple") == 0;
 }
 
+static enum exit_status show(struct session *s, const struct opts *o, const struct waiter *w,
+                             struct event_reply *e)
+{
+    SCOPED(fail) f = {0};
+
+    if (exact_values_of_event(s, e, &f) != 0)
+        return session_fail(&f, EXIT_SERVER);
+    if (needs_heading(s, o, w, e)) {
+        struct span key = node_text(e->node, "key");
+
+        printf("[%s] ", e->action);
+        fwrite(key.ptr, 1, key.len, stdout);
+        putchar('\n');
+        fflush(stdout);
+    }
+    print_show_event(e, s->output);
+    return EXIT_FINE;
+}
+
 enum exit_status watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w;
@@ -70,16 +90,8 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
         if (status != EXIT_FINE)
             break;
         shown = wait_reports(&w, &e);
-        if (shown && needs_heading(s, o, &w, &e)) {
-            struct span key = node_text(e.node, "key");
-
-            printf("[%s] ", e.action);
-            fwrite(key.ptr, 1, key.len, stdout);
-            putchar('\n');
-            fflush(stdout);
-        }
         if (shown) {
-            print_show_event(&e, s->output);
+            status = show(s, o, &w, &e);
             known_keys_note(&w.known, &e);
         }
         event_reply_fini(&e);

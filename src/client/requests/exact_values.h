@@ -27,3 +27,5 @@ void exact_values_of_write(struct session *s, struct event_reply *e, const struc
 /* For a JSON list of changes that is printed as it is. A value that stays lost becomes null, with a
  * warning. Returns whether the list had lost any. */
 bool exact_values_of_list(struct session *s, json_t *changes);
+/* Prints a response of the key history as JSON. Only one from 3.0.0 can have lost values. */
+void exact_values_print_changes(struct session *s, const json_t *response);

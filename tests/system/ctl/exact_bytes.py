@@ -5,6 +5,7 @@ import base64
 import json
 import sys
 
+from lib.background import Background
 from lib.harness import run
 from lib.member import Member
 from system.ctl.helpers.meddler import Stepper
@@ -59,6 +60,26 @@ def test_writes():
         body = {"then": [{"action": "get", "key": "/k"}, {"action": "delete", "key": "/other"}]}
         read, deleted = json.loads(output(server, "txn", input=json.dumps(body).encode()))["results"]
         assert (value_of(read["node"]), value_of(deleted["prevNode"])) == (FIRST, SECOND)
+
+
+def test_watch_and_history():
+    with Member() as server:
+        before = server.put("/d/k")
+        first, second = (store(server, "/d/k", value) for value in (FIRST, SECOND))
+        assert output(server, "watch", "--after-index", str(first), "/d/k") == SECOND + b"\n"
+        server.ctl("rm", "-q", "/d/k")
+        assert output(server, "watch", "-r", "--after-index", str(before), "/d") == b"[set] /d/k\n" + FIRST + b"\n"
+        assert output(server, "watch", "--after-index", str(second), "/d/k") == b"PrevNode.Value: " + SECOND + b"\n"
+        event = json.loads(output(server, "-o", "json", "watch", "--after-index", str(first), "/d/k"))
+        change = json.loads(output(server, "-o", "json", "history", "/d"))["changes"][1]
+        for shown in event, change, server.read("/v2/history/d")["changes"][1]:
+            assert (value_of(shown["node"]), value_of(shown["prevNode"])) == (SECOND, FIRST)
+        with Background(server.ctl_words("-o", "json", "watch", "--forever", "--after-index", str(before), "/d/k")) as watch:
+            watch.says('"delete"')
+            assert all(base64.b64encode(value).decode() in watch.text() for value in (FIRST, SECOND))
+        with Stepper(server) as gateway:
+            done = gateway.before("GET /v2/keys/d/k?at=", FORGOTTEN).ctl("watch", "-r", "--after-index", str(before), "/d", status=4)
+            assert done.stdout == "" and "/d/k is not UTF-8" in done.stderr
 
 
 def test_a_write_whose_old_value_cannot_be_read_leaves_it_out():
