@@ -6,6 +6,7 @@ import sys
 
 from lib.harness import run, wait_for
 from lib.member import Member
+from system.ctl.helpers.meddler import Stepper
 
 DAY_S = 86400
 
@@ -55,6 +56,15 @@ def test_a_value_that_would_have_expired_does_not_return(m):
     wait_for(lambda: not m.node("/late/clock"), "the expiry")
     assert "would have expired by now" in m.ctl("rollback", "/late/k", status=4).stderr
     assert "nothing went back" in m.ctl("rollback", "--to", str(good), "/late/k", status=4).stderr and m.get("/late/k") == "bad"
+
+
+def test_an_expiry_after_the_plan_is_no_success(m):
+    m.put("/race/k", "good&ttl=600")
+    m.put("/race/k", "bad&ttl=600")
+    with Stepper(m) as gateway:
+        gateway.before("POST /v2/history", None)  # the member itself makes the plan
+        gateway.before("POST /v2/history", (200, '{"skippedKeys":["/race/k"],"written":0,"deleted":0,"skipped":1,"remaining":0}'))
+        assert "nothing went back" in gateway.ctl("rollback", "/race/k", status=4).stderr
 
 
 def test_what_belongs_to_others_is_left_alone(m):
