@@ -17,6 +17,17 @@ def preview(m, *options, status=0):
     return done.stdout if status == 0 else done.stderr
 
 
+def test_it_takes_the_settings_of_a_watching_pull():
+    with Machine() as m:
+        m.store({"a": "1\n"})
+        (m.home / "unit.yaml").write_text("key: /web\ndest: dest\ninterval: 1\nheartbeat: 60\n")
+        m.fails(1, "--interval needs --watch", "--config-file", "unit.yaml")
+        with m.watch("--config-file", "unit.yaml") as pull:
+            pull.says("index")
+            (m.dest / "a").write_text("by hand\n")
+            assert m.ctl("pull", "--config-file", "unit.yaml", *DRY).stdout.endswith("-by hand\n+1\n")
+
+
 def test_it_shows_new_edited_and_deleted_files():
     with Machine() as m:
         m.store({"a": "1\n", "b": "2\n", "c": "3\n"})

@@ -44,6 +44,7 @@ PULL_HEALTH = "pull --health 'grep -q old out' --bake 0 /app/a out"
 EXEC_WATCH = ("exec-watch --index-file index /app -- "
               "sh -c 'test $ETCD_WATCH_KEY != /app/stop && true >../../spare/$ETCD_WATCH_ACTION-${ETCD_WATCH_KEY##*/}'")
 DELIVERED = files("out", "out/**/*", "../../spare/loaded")
+KEPT = files("out", "out/**/*", ".out.copse/others/**/*.copy")
 IDS = r"\b[0-9a-f]{12,16}\b|\d+ bytes"
 
 JOBS = [
@@ -81,6 +82,10 @@ JOBS = [
     Job("pull-in-place", PULL_IN_PLACE, f"copse {PULL_IN_PLACE}; change", DELIVERED, in_steps=True),
     Job("pull-shared", "pull --shared /app out", "copse pull --shared /app out; echo theirs >out/theirs; change", DELIVERED, in_steps=True),
     Job("pull-first", "pull --state-dir state /app/sub out", "", DELIVERED),
+    Job("pull-keeps-edit", "pull /app out", "copse pull /app out; echo edit >out/a; change", KEPT, in_steps=True),
+    Job("pull-adopts", "pull --adopt /app out", "mkdir -p out/old; echo old | tee out/a out/old/b", KEPT, in_steps=True),
+    Job("pull-takes-x", "pull /app out", "copse set --mode 755 /app/a x; copse pull /app out; copse set --mode 644 /app/a x", DELIVERED),
+    Job("kept", "kept out a", "mkdir out; echo old >out/a; copse pull --adopt /app out", troubles=ALL),
     Job("pull-json", "pull --format json /app/sub out", "", DELIVERED, troubles="malloc"),
     Job("pull-large", "pull /large out", "large | copse set /large", DELIVERED, troubles="memory"),
     Job("pull-goes-back", PULL_HEALTH, f"copse {PULL_HEALTH}; change", DELIVERED, troubles="sync disk", fails=True),
