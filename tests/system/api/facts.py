@@ -77,6 +77,13 @@ def test_a_write_without_a_mode_keeps_it(m):
     assert facts(m, "/k", "facts=mode") == {}
 
 
+def test_a_mode_needs_only_the_permission_to_write(m):
+    m.enable_accounts(ann=([], ["/k"]))
+    m.ctl("-u", "ann:annpw", "set", "--mode", "600", "/k", "1")
+    assert facts(m, "/k", "facts=mode") == {"mode": "600"}
+    assert "cannot keep modes" not in m.ctl("-u", "ann:wrong", "set", "--mode", "644", "/k", "1", status=4).stderr
+
+
 def test_a_bad_mode_writes_nothing(m):
     index = m.index()
     for mode in "", "private", "64", "300", "648", "4755":
@@ -96,6 +103,7 @@ def test_a_raw_value_has_its_time_once_that_second_is_over(m):
             assert stat(server, "/k") == stat(m, "/k")
         proxy.ctl("set", "--mode", "600", "/k", "x")
     assert "Last-Modified" not in m.ask("GET", "/v2/keys/k").headers
+    assert m.ask("GET", "/v2/keys/k?raw").headers["Cache-Control"] == "no-cache"  # a cache would guess a lifetime from that time
 
 
 def test_they_survive_a_restart_and_a_backup(m):

@@ -98,6 +98,15 @@ def test_a_mode_is_refused_until_then(_):
         assert m.ctl("import", "--ignore-modes", input=line).stdout.startswith("2 written")
 
 
+def test_a_member_of_the_last_release_gets_no_mode_to_ignore(old):
+    """Also not from an account that may only write."""
+    with Member(program=old) as m:
+        m.enable_accounts(ann=([], ["/k"]))
+        for user in "root:rootpw", "ann:annpw":
+            m.ctl("-u", user, "set", "--mode", "600", "/k", "1", status=4)
+        assert m.get("/k") is None
+
+
 def test_until_then_push_refuses_what_the_last_release_has_refused(old):
     """That is only the creation of a key."""
     def push(server, *words):
