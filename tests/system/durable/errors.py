@@ -52,12 +52,13 @@ class Failing(Traced):
 
 def faults_of(calls, failed):
     """Many calls are repeated: those that fill a segment with zeros, or that begin each pull. So a call is left out if it has FAILED
-    before between the same neighbours. The numbers in the name of a snapshot can differ from run to run, so they are left open."""
+    before between the same neighbours. The numbers in the name of a snapshot can differ from run to run, so they are left open.
+    Only the saved changes of the last hour have a name of zeros."""
     counts, threads = collections.Counter(), collections.defaultdict(list)
     for call in calls:
         name = "rename" if call.kind == "rename" else call.name
         if call.path or call.kind == "command":
-            path = re.sub("[0-9a-f]{16}", "?" * 16, call.path) if "/snap/" in call.path else call.path
+            path = re.sub("(?!0{16})[0-9a-f]{16}", "?" * 16, call.path) if "/snap/" in call.path else call.path
             counts[name, path] += 1
             threads[call.thread].append((name, path, counts[name, path]))
     for steps in threads.values():

@@ -31,6 +31,7 @@ EXCEPTIONS = [
     (r".*/member/(time|lineage)", {BYTES, NAME}, "a start does without them: see src/storage/disk/README.md"),
     (r".*\.seq", {NAME, REMOVAL}, "a start does without the note of a segment, and ignores one that is left over"),
     (r".*\.log", {BYTES, NAME, GROUP}, "messages are for people, and must not slow the server down"),
+    (r".*/snap/0{16}-0{16}\.tmp", {BYTES, NAME, REMOVAL}, "a start ignores the saved changes of the last hour unless they are whole"),
     (r".*\.(tmp|new)|.*/\.copse-draft|\.dest\.copse/new/.*|backup\.jsonl\.part", {DRAFT}, "the next run removes it"),
     (r".*/log\.part(/.*)?", {REMOVAL}, "the log has been moved out of it, and a start ignores it"),
     (r".*/old-unfinished-restore(-wal)?", {REMOVAL}, "it is empty by then, and the next restore removes it"),

@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+# suites: quick address thread
+"""The changes of the last hour outlast a restart. The log brings back the newest, and a clean stop saves the rest in a file."""
+import pathlib
+import re
+import stat
+import sys
+
+from lib import quick_passwords
+from lib.cluster import Cluster
+from lib.harness import run, wait_for
+from lib.member import Member, copse
+
+SNAPSHOTS = "--snapshot-count", "3"
+
+
+def saved_file(m):
+    return pathlib.Path(m.data, "member/snap/0000000000000000-0000000000000000.tmp")
+
+
+def take_snapshot(m):
+    """Afterwards, a start no longer applies the writes from before the call. Refused writes fill the log, but add no change."""
+    def is_taken():
+        assert m.ask("PUT", "/v2/keys/noise?prevExist=true", "value=" + "x" * 300000).status == 404
+        return any(int(index) >= last_entry for index in re.findall(r"snapshot.taken index=(\d+)", m.log()))
+
+    last_entry = int(m.ask("GET", "/v2/keys/?quorum=true").headers["X-Raft-Index"])
+    wait_for(is_taken, "no snapshot is taken")
+
+
+def slip(m, key="/app/port"):
+    """Returns the last good index."""
+    good = m.put(key, "80")
+    m.put(key, "8080")
+    return good
+
+
+def restart(m, *flags):
+    assert m.stop() == 0
+    m.start(*flags)
+
+
+def is_forgotten(m, key, index, **how):
+    return m.ask("GET", "/v2/keys%s?at=%d" % (key, index), **how).json.get("errorCode") in (401, 605)
+
+
+def test_a_leader_hands_over_before_it_saves():
+    with Cluster(3, *SNAPSHOTS) as g:
+        g.start()
+        leader = g.leader()
+        good = slip(leader)
+        take_snapshot(leader)
+        assert leader.stop() == 0
+        assert leader.log().index("leader.hand_over") < leader.log().index("history.saved")
+        g.start(leader)
+        assert leader.get("/app/port?at=%d" % good) == "80"
+
+
+def test_restarts_keep_each_change_once():
+    with Member(*SNAPSHOTS) as m:
+        slip(m)
+        assert m.ask("PUT", "/v2/keys/app/large", "value=" + "%FF%00" * 200000).status == 201
+        m.ctl("mv", "/app/large", "/app/moved")
+        take_snapshot(m)
+        m.put("/app/in-the-log")
+        before = m.read("/v2/history/?keys")["changes"]
+        for _ in range(2):
+            assert m.stop() == 0
+            assert stat.S_IMODE(saved_file(m).stat().st_mode) == 0o600
+            m.start()
+            assert not saved_file(m).exists()
+            after = m.read("/v2/history/?keys")["changes"]
+            assert [{**change, "time": 0} for change in after] == [{**change, "time": 0} for change in before]
+        m.ctl("rollback", "/app/port")
+        assert m.get("/app/port") == "80"
+
+
+def test_a_crash_leaves_the_changes_since_the_last_snapshot():
+    with Member(*SNAPSHOTS) as m:
+        hidden = slip(m, "/old")
+        take_snapshot(m)
+        restart(m, "--snapshot-count", "100000")
+        good = slip(m)
+        m.kill()
+        m.start()
+        assert m.get("/app/port?at=%d" % good) == "80" and is_forgotten(m, "/old", hidden)
+
+
+def test_what_is_wiped_stays_wiped():
+    with Member(*SNAPSHOTS) as m:
+        good = slip(m)
+        take_snapshot(m)
+        restart(m, "--snapshot-count", "100000")
+        in_the_log = slip(m)
+        m.ctl("history", "--off", "/")
+        for end in m.stop, m.kill, m.stop:
+            m.put("/later")
+            end()
+            assert not saved_file(m).exists() or b"/app/port" not in saved_file(m).read_bytes()
+            m.start("--snapshot-count", "100000")
+            assert is_forgotten(m, "/app/port", good) and is_forgotten(m, "/app/port", in_the_log)
+
+
+def test_a_backup_of_the_directory_does_not_get_the_file():
+    with Member(*SNAPSHOTS) as m:
+        slip(m)
+        take_snapshot(m)
+        assert m.stop() == 0
+        copy = pathlib.Path(m.data + "-copy")
+        assert copse("backup", "--data-dir", m.data, "--backup-dir", str(copy))[0] == 0
+        assert saved_file(m).exists()
+        assert not [path for path in copy.rglob("*") if path.is_file() and b'{"recent":' in path.read_bytes()]
+
+
+def test_a_bad_file_is_reported_and_ignored():
+    def grow(path):
+        with path.open("r+b") as file:
+            file.truncate(1 << 30)
+
+    damages = [(lambda path: path.write_bytes(path.read_bytes().replace(b'"80"', b'"81"')), "damaged"),
+               (lambda path: path.write_bytes(path.read_bytes()[:-1]), "damaged"),
+               (lambda path: path.write_bytes(b""), "damaged"),
+               (grow, "do not fit into memory")]
+    with Member(*SNAPSHOTS, "--max-memory", "1G") as m:
+        for damage, reason in damages:
+            good = slip(m)
+            take_snapshot(m)
+            assert m.stop() == 0
+            damage(saved_file(m))
+            m.start()
+            assert reason in m.log().rpartition("history.not_loaded")[2].partition("\n")[0]
+            assert is_forgotten(m, "/app/port", good) and not saved_file(m).exists()
+
+
+def test_a_restart_shows_nothing_that_was_hidden():
+    with Member(*SNAPSHOTS) as m:
+        m.ctl("history", "--keep", "1d", "--max-bytes", "400", "/small")
+        dropped = slip(m, "/small/key")
+        m.put("/small/key", "new")
+        before_accounts = slip(m)
+        m.enable_accounts(ann=(["/app/*"], []))
+        take_snapshot(m)
+        restart(m)
+        assert is_forgotten(m, "/", dropped) and m.get("/app/port?at=%d" % before_accounts) == "80"
+        assert is_forgotten(m, "/app/port", before_accounts, user="ann:annpw")
+
+
+def test_a_new_rule_hides_nothing_after_a_restart():
+    with Member(*SNAPSHOTS) as m:
+        good = slip(m)
+        m.ctl("history", "--keep", "1d", "/app")
+        take_snapshot(m)
+        restart(m)
+        assert m.get("/app/port?at=%d" % good) == "80" and not is_forgotten(m, "/", good)
+
+
+def test_a_rule_keeps_its_changes_beside_a_write_that_is_too_large():
+    with Member(*SNAPSHOTS) as m:
+        m.ctl("history", "--keep", "1d", "--max-bytes", "64K", "/site")
+        good = slip(m, "/site/port")
+        m.put("/site/page", "x" * 100000)
+        m.logs("history.change_too_large")
+        take_snapshot(m)
+        m.kill()
+        m.start()
+        assert "/site/page was too large" in m.ctl("rollback", "--to", str(good), "/site", status=4).stderr
+        m.ctl("rollback", "/site", status=4)
+        m.ctl("rollback", "/site/port")
+        assert m.get("/site/port") == "80" and len(m.get("/site/page")) == 100000
+
+
+if __name__ == "__main__":
+    quick_passwords.use()
+    sys.exit(run(jobs=4))
