@@ -84,13 +84,20 @@ static const struct node *item_at(const struct node *dir, uint64_t position)
     return read_children_from(&c, dir, span_of(name)) ? read_next(&c) : NULL;
 }
 
+/* Names are unique, so n + 1 numbers that are all at most n are those from 0 to n. */
 static bool is_list(const struct node *dir)
 {
-    uint64_t left = node_child_count(dir);
+    uint64_t count = node_child_count(dir), position;
+    struct read_cursor c;
 
-    while (left > 0 && item_at(dir, left - 1) != NULL)
-        left--;
-    return left == 0 && node_child_count(dir) > 0;
+    read_children(&c, dir);
+    for (const struct node *n; (n = read_next(&c)) != NULL;) {
+        struct span name = node_name(n);
+
+        if (!num_u64(name, &position) || position >= count || (name.len > 1 && name.ptr[0] == '0'))
+            return false;
+    }
+    return count > 0;
 }
 
 static void continue_value(struct render_object *o, struct buf *b)
