@@ -67,6 +67,8 @@ def test_watch_and_history():
         before = server.put("/d/k")
         first, second = (store(server, "/d/k", value) for value in (FIRST, SECOND))
         assert output(server, "watch", "--after-index", str(first), "/d/k") == SECOND + b"\n"
+        step = json.loads(output(server, "-o", "json", "rollback", "--dry-run", "/d"))["changes"][0]
+        assert (value_of(step["node"]), value_of(step["prevNode"])) == (FIRST, SECOND)
         server.ctl("rm", "-q", "/d/k")
         assert output(server, "watch", "-r", "--after-index", str(before), "/d") == b"[set] /d/k\n" + FIRST + b"\n"
         assert output(server, "watch", "--after-index", str(second), "/d/k") == b"PrevNode.Value: " + SECOND + b"\n"
