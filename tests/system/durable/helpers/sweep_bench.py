@@ -22,7 +22,7 @@ from system.durable.helpers.sweep_jobs import KEYS
 from system.durable.helpers.sweep_states import STORE, TESTED, keys
 
 SETUP = shlex.quote(str(Path(__file__).resolve().with_name("sweep_setup.sh")))
-OFFLINE = "serve", "restore", "verify", "dump", "init"  # these contact no server, and so need no patience
+OFFLINE = "serve", "restore", "verify", "dump", "init", "kept"  # these contact no server, and so need no patience
 DISK_SIZE = 100000  # in blocks, and in inodes
 
 Run = collections.namedtuple("Run", "status output errors state")  # the status of a hang is None
