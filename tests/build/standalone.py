@@ -71,7 +71,8 @@ def test_archive_has_all_that_the_version_names(*_):
     assert "glibc" in libraries and names >= {
         "bin/copse", "lib/systemd/system/copse.service", "share/man/man1/copse.1", "share/bash-completion/completions/copse",
         "lib/systemd/system/copse-backup.timer", "lib/tmpfiles.d/copse.conf", "share/doc/copse/contrib/systemd/copse.logrotate",
-        "libexec/copse/copse-backup", *("share/doc/copse/libraries/%s.copyright" % library for library in libraries)}
+        "libexec/copse/copse-backup", "libexec/copse/copse-check-settings",
+        *("share/doc/copse/libraries/%s.copyright" % library for library in libraries)}
 
 
 def test_a_space_in_a_url_loses_no_value(*_):

@@ -1,0 +1,61 @@
+#!/usr/bin/env python3
+# suites: quick
+"""No unit starts with defaults because systemd has ignored its file of variables, or a line of it."""
+import os
+import pathlib
+import re
+import subprocess
+import sys
+import tempfile
+
+from lib.harness import run
+from lib.lan import CHECK_SETTINGS
+from lib.positions import with_odd_one
+
+
+def check(*texts, **variables):
+    """Checks a file for each of TEXTS, of which systemd has made these VARIABLES. None is a missing file. Returns the error."""
+    with tempfile.TemporaryDirectory() as top:
+        names = ["%d.conf" % n for n in range(len(texts))]
+        for name, text in zip(names, texts):
+            if text is not None:
+                pathlib.Path(top, name).write_bytes(text)
+        done = subprocess.run([CHECK_SETTINGS, *names], cwd=top, check=False, capture_output=True, text=True,
+                              env={"PATH": os.environ["PATH"], **variables})
+    assert done.returncode == bool(done.stderr)
+    return done.stderr
+
+
+def test_each_unit_checks_all_its_files_before_it_starts():
+    units = [path.read_text(encoding="utf-8") for path in CHECK_SETTINGS.parent.glob("*.service.in")]
+    assert units
+    for unit in units:
+        checked = re.search(r"^ExecStartPre=\+?@pkglibexecdir@/copse-check-settings (.*)", unit, re.M)[1]
+        assert checked.split() == re.findall(r"^EnvironmentFile=-?(.*)", unit, re.M)
+
+
+def test_a_setting_that_has_not_arrived_is_named():
+    for name in "COPSE_ENDPOINTS", "ETCD_NAME", "DIRECTORY":
+        line = name + "=a\n"
+        for text in (line + "X=\xe9\n").encode("latin-1"), line.encode("utf-16"), line.encode("utf-8-sig"), b"export " + line.encode():
+            assert "has not read %s from 0.conf" % name in check(text)
+        assert not check(line.encode(), **{name: "a"})
+
+
+def test_a_default_of_the_unit_hides_no_lost_file():
+    assert "line 2 is not UTF-8" in check(b"KEY=/a\nOPTIONS=caf\xe9\n", KEY="", OPTIONS="")
+    assert "the first line" in check("OPTIONS=--shared\n".encode("utf-8-sig"), OPTIONS="")
+
+
+def test_each_file_counts():
+    for texts in with_odd_one(b"X=\xe9\n", b"", None):
+        assert "%d.conf" % texts.index(b"X=\xe9\n") in check(*texts)
+
+
+def test_what_systemd_reads_passes():
+    assert not check("\ufeff# COPSE_A=1\r\n\r\nX=caf\xe9 \U0001f333\r\n".encode())
+    assert not check(b" # COPSE_A=caf\xe9\n;COPSE_B=1\nMY_COPSE_C=COPSE_D=\nCOPSE_E=\nX='a\nY=b'\n", COPSE_E="")
+
+
+if __name__ == "__main__":
+    sys.exit(run())
