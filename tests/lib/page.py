@@ -43,7 +43,7 @@ FORMS = [
     (r'"ttl":\d+', '"ttl":N'),
     (r"\bisLeader=\w+", "isLeader=WHO"),
     (r"\bunreachable for \d+", "unreachable for N"),
-    (r"\bup to entry \d+", "up to entry N"),
+    (r"\bup to (entry|index) \d+", r"up to \1 N"),
     (r"(?m)^(\S+) \d+ current$", r"\1 N current"),  # of rollout: the reports of machines take indexes, in any order
     # in the order of ids
     (r'ETCD_INITIAL_CLUSTER="(.*)"', lambda m: " ".join(["ETCD_INITIAL_CLUSTER"] + sorted(m.group(1).split(",")))),

@@ -5,11 +5,12 @@ tests/system/week/move.py moves running clusters."""
 import pathlib
 import re
 import shutil
+import subprocess
 import sys
 import tempfile
 
 from lib.harness import needs, run
-from lib.member import Etcd, Member
+from lib.member import Etcd, Member, environment
 from system.admin.helpers.etcd_samples import answers, check_accounts, check_events, check_keys, copse, index_of, unpack
 
 
@@ -56,12 +57,42 @@ def test_an_empty_server_is_refused_only_if_it_never_had_a_key(c):
         c.restore("--as-member", etcd.data)
 
 
+def test_v3_keys_stay_behind_only_with_the_option(c):
+    needs("etcd", "etcdctl")
+    with Etcd() as etcd:
+        etcd.insist("/k", "v2")
+        subprocess.run(["etcdctl", "--endpoints", etcd.url, "put", "k", "v3"], env=environment(ETCDCTL_API="3"), check=True, capture_output=True)
+        assert etcd.stop() == 0
+        assert "v3 writes" in c.restore(etcd.data)[1].stderr  # a copy, which replaces no member
+        assert "--leave-v3-keys" in copse("verify", etcd.data).stderr
+        for words in ["--as-member", etcd.data], [c.backup(etcd.data), "--as-member", etcd.data]:
+            assert "add --leave-v3-keys" in c.refusal(*words)
+            assert "v3" not in c.restore(*words, "--leave-v3-keys")[1].stderr
+
+
+def test_backup_and_restore_name_the_same_index(c):
+    with Member() as m:
+        index, file, directory = m.put("/k"), c.new(), c.new()
+        assert "index %d," % index in m.ctl("backup", file).stdout
+        assert " index=%d" % index in copse("backup", "--data-dir", m.data, "--backup-dir", directory).stderr
+        for words in [file], [file, "--keep-index"], [directory]:
+            assert "restored up to index %d " % index in c.restore(*words)[1].stdout
+
+
+def test_errors_about_the_new_directory_name_its_option(c):
+    backup = c.backup(c.m1)
+    used = str(c.restore(backup)[0])
+    for words, status in (([c.new()], 2), (["--data-dir", used], 2), (["--data-dir", used, "--as-member", c.m1], 2),
+                          (["--data-dir", used + "/member/restore-id"], 1)):
+        assert "--data-dir" in copse("restore", backup, *words, status=status).stderr
+
+
 def test_each_member_keeps_its_identity(c):
     backup, founding_ids, clusters = c.backup(c.m1), set(), set()
     for name, own in ("m1", c.m1), ("m2", c.m2), ("m3", c.m3):
         member = re.search(r"member (\w+):", copse("verify", own).stdout).group(1)
         new, done = c.restore(backup, "--as-member", own)
-        found = re.fullmatch(r'restored up to entry \d+ into \S+: member %s of cluster (\w+)\n\nETCD_NAME="%s"\n'
+        found = re.fullmatch(r'restored up to index \d+ into \S+: member %s of cluster (\w+)\n\nETCD_NAME="%s"\n'
                              r'ETCD_INITIAL_ADVERTISE_PEER_URLS="(\S+)"\nETCD_INITIAL_CLUSTER="(\S+)"\nETCD_INITIAL_CLUSTER_STATE="existing"\n'
                              % (member, name), done.stdout)
         assert found and "%s=%s" % (name, found.group(2)) in found.group(3).split(","), done
