@@ -1,0 +1,95 @@
+/* key_match: see key_match.h. */
+#include "cli/keys/key_match.h"
+
+#include "base/shell_word.h"
+#include "client/requests/fetch_tree.h"
+#include "client/servers/reply.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static struct path_patterns patterns_of(const struct opts *o)
+{
+    const struct opt_value *given = opts_get(o, "match");
+
+    return (struct path_patterns){given->items, given->items_count};
+}
+
+struct key_match key_match_of(const struct opts *o, const char *dir)
+{
+    SCOPED(buf) top = {0};
+
+    fetch_tree_clean_key(dir, &top);
+    return (struct key_match){patterns_of(o), .top_bytes = top.len > 1 ? top.len : 0};
+}
+
+enum exit_status key_match_check(const struct opts *o)
+{
+    struct err e;
+
+    return path_patterns_check(patterns_of(o), "--match", &e) == 0
+               ? EXIT_FINE
+               : session_fail_text(e.text, EXIT_ARGUMENTS);
+}
+
+bool key_match_has_path(const struct opts *o)
+{
+    struct path_patterns patterns = patterns_of(o);
+
+    for (size_t i = 0; i < patterns.count; i++) {
+        if (strchr(patterns.items[i], '/') != NULL)
+            return true;
+    }
+    return false;
+}
+
+bool key_match_has(const struct key_match *m, struct span key)
+{
+    return key.len > m->top_bytes && path_patterns_match(m->patterns, span_from(key, m->top_bytes));
+}
+
+void key_match_prune(const struct key_match *m, const json_t *dir)
+{
+    json_t *nodes = json_object_get(dir, "nodes"), *node;
+    json_auto_t *kept = json_array();
+    size_t i;
+
+    json_array_foreach(nodes, i, node)
+    {
+        bool matches = key_match_has(m, node_text(node, "key"));
+
+        if (!matches)
+            key_match_prune(m, node);
+        if (matches || json_array_size(json_object_get(node, "nodes")) > 0)
+            json_array_append(kept, node);
+    }
+    json_array_clear(nodes);
+    json_array_extend(nodes, kept);
+}
+
+void key_match_advise(const struct session *s, const struct opts *o, const char *key,
+                      enum exit_status status)
+{
+    SCOPED(buf) clean = {0}, words = {0}, command = {0};
+    bool removes = strcmp(s->command, "rm") == 0 || strcmp(s->command, "rmdir") == 0;
+
+    fetch_tree_clean_key(key, &clean);
+
+    const char *star = strchr(buf_cstr(&clean), '*');
+
+    if (star == NULL || session_is_etcdctl(s))
+        return;
+
+    const char *slash = memrchr(clean.ptr, '/', (size_t)(star - clean.ptr));
+    struct span dir = span_make(clean.ptr, slash > clean.ptr ? (size_t)(slash - clean.ptr) : 1);
+
+    buf_printf(&words, "%s%s --match ", removes ? "rm --dry-run" : "ls",
+               opts_flag(o, "recursive") ? " -r" : "");
+    shell_word(&words, span_of(slash + 1));
+    advised_command_add(&command, &s->client.command_start, buf_cstr(&words), dir);
+    fprintf(stderr, "%s* is no pattern in a key. To see what it would match, run: %s",
+            !removes              ? "A "
+            : status == EXIT_FINE ? "Warning: nothing was removed, because "
+                                  : "Nothing was removed, because ",
+            buf_cstr(&command));
+}
