@@ -1,7 +1,7 @@
 /* rollback_steps: what a rollback in steps remembers from one step to the next. Planning takes time
  * for the whole rollback, so to plan each step anew would take quadratic time. The operations are
- * copies, and need no pin. They are used only if the history shows that the last step, and nothing
- * else, has changed the key since. One owner at a time. */
+ * copies, and need no pin. They are used only if the history shows that the last step has changed
+ * the key since, and nothing else but rewrites of values with a ttl. One owner at a time. */
 #pragma once
 
 #include "data/store/history/past.h"
@@ -47,6 +47,7 @@ void rollback_steps_free(struct rollback_steps *s);
 void rollback_steps_add(struct rollback_steps *s, const struct rollback_op *op);
 /* Reads the operation at *BYTE, and moves on. Returns false at the end. */
 bool rollback_steps_read(const struct rollback_steps *s, size_t *byte, struct rollback_op *out);
-/* Drops the last step, if it is the only change of the key that V has in addition. Otherwise it
- * returns false, and S is of no more use. The history of V must reach back to S->to. */
+/* Drops the last step, if it is the only change of the key that V has in addition, apart from such
+ * rewrites. Otherwise it returns false, and S is of no more use. The history of V must reach back
+ * to S->to. */
 bool rollback_steps_pass(struct rollback_steps *s, const struct version *v);
