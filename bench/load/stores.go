@@ -1,7 +1,8 @@
-// The load of bench/stores. Each store is called over its own protocol, and any error ends the run.
+// The load of bench/stores and bench/queues. Each store is called over its own protocol, and any error ends the run.
 //
 //	stores KIND ADDRESS put|get CALLERS SECONDS    prints the number of requests, and the seconds
 //	stores KIND ADDRESS leads                      succeeds if that member is the leader
+//	stores KIND ADDRESSES add|take|finish WORKERS JOBS    see queues.go
 package main
 
 import (
@@ -63,6 +64,9 @@ func (c connection) ask(method, path, body string) string {
 		if name, text, _ := strings.Cut(line, ":"); name == "Content-Length" {
 			length = must(strconv.Atoi(strings.TrimSpace(text)))
 		}
+	}
+	if strings.HasPrefix(status, "HTTP/1.1 204") {
+		return ""
 	}
 	if !strings.HasPrefix(status, "HTTP/1.1 2") || length < 0 {
 		log.Fatalf("%s %s: an error, or no Content-Length: %s", method, path, status)
@@ -157,8 +161,12 @@ func load(newClient func() client, writes bool, callers int, duration time.Durat
 }
 
 func main() {
+	if work := os.Args[3]; work == "add" || work == "take" || work == "finish" {
+		loadQueue(os.Args[1], strings.Split(os.Args[2], ","), work, must(strconv.Atoi(os.Args[4])), must(strconv.Atoi(os.Args[5])))
+		return
+	}
 	kinds := map[string]func(string) func() client{
-		"copse": copseClients, "consul": consulClients, "etcd": etcdClients, "nats": natsClients,
+		"copse": copseClients, "consul": consulClients, "etcd": etcdClients, "nats": natsClients, "valkey": valkeyClients,
 	}
 	newClient, work := kinds[os.Args[1]](os.Args[2]), os.Args[3]
 	if work != "leads" {
