@@ -3,13 +3,15 @@
 """change.py [TEST...] - the verdict of rollout --change, on reports that the test makes."""
 import contextlib
 import json
+import signal
 import sys
 import time
 
 from lib.harness import run, wait_for
-from lib.member import Member, Proxy, environment
+from lib.member import Member, Proxy, environment, has_stopped
 from lib.plain_program import plain_program
 from system.rollout.helpers.machines import Site, pull_once, store, waiting_rollout
+from system.watch.helpers.replace_store import pass_index, replace_store
 
 GONE_S = 86400
 SICK = {"reason": "health ended with 1", "since": 1}
@@ -247,6 +249,36 @@ def test_verdict_needs_no_right_to_the_history_and_passes_a_proxy():
         m.enable_accounts(ci=(["/web/port", "/status/*"], []))
         c.site.connection = "--no-sync", "--endpoints", proxy.url, "-u", "ci:cipw"
         c.judge(6)
+
+
+def test_a_wait_ends_if_the_servers_get_other_data():
+    """All machines are current with that data, at a higher index unless a second restore has lowered it. A restart is no other data."""
+    for kind in "restart", "wipe", "restore", "second restore":
+        for has_change in False, True:
+            with Member() as m, Site(m) as site:
+                backup = m.dir + "/backup" if "restore" in kind else None
+                m.ctl("backup", m.dir + "/backup")
+                if kind == "second restore":
+                    replace_store(m, backup)
+                c = Change(site)
+                store(site, "m", c.before, 0)
+                with waiting_rollout(site, *(["--change", str(c.index)] if has_change else [])) as waiting:
+                    seen = m.index()
+                    waiting.send_signal(signal.SIGSTOP)
+                    wait_for(lambda waiting=waiting: has_stopped(waiting.pid), "rollout does not stop")
+                    if kind == "restart":
+                        m.stop()
+                        m.start()
+                    else:
+                        replace_store(m, backup)
+                        m.put("/web/port", "80")
+                    if kind == "wipe":
+                        pass_index(m, seen)
+                    store(site, "m", c.fresh_report(), 0)
+                    is_noticed = kind != "restart" and not (kind == "second restore" and 0 <= m.index() - seen <= 100_000)  # 1 in 1000
+                    waiting.send_signal(signal.SIGCONT)
+                    assert (waiting.ended() == 1 and "wiped or restored" in waiting.text()) == is_noticed, kind
+                    assert kind != "restart" or waiting.returncode == 0
 
 
 def test_index_must_be_that_of_a_change():
