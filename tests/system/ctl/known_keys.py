@@ -192,35 +192,47 @@ def test_a_removal_takes_no_key_with_a_similar_name():
 
 # ---- gaps ----
 
-class CutInFirstLook(Relay):
-    """Passes on the first stream only up to the text END, and is cut from then on."""
+class CutAfter(Relay):
+    """Passes on responses until the text END, but only one that follows the text START, and is cut from then on."""
 
-    def __init__(self, target, end):
-        self.end, self.is_in_stream = end, False
+    def __init__(self, target, start, end):
+        self.awaited = [start, end]
         super().__init__(target)
 
     def rewrite(self, data):
-        self.is_in_stream = self.is_in_stream or b"x-ndjson" in data
-        if not self.is_in_stream or self.end is None or self.end not in data:
-            return data
-        data, self.end, self.is_cut = data[:data.index(self.end) + len(self.end)], None, True
+        at = 0
+        while self.awaited and (at := data.find(self.awaited[0], at)) >= 0:
+            at += len(self.awaited.pop(0))
+            if not self.awaited:
+                self.is_cut = True
+                return data[:at]
         return data
 
 
+def check_first_look(m, start, end):
+    for name in "a", "dir/b", "dir/c":
+        m.put("/app/" + name)
+    with CutAfter(m.address, start, end) as link, Background(m.ctl_words("--endpoints", link.url, "exec-watch", "/app", *SHOW)) as client:
+        wait_for(lambda: link.is_cut, "the first look")
+        link.break_connections()
+        m.put("/app/a")
+        remove(m, "/app/dir/b")
+        m.put("/app/new")
+        link.heal()
+        client.says("/app/new")
+        assert changes(client.text()) == ["set /app/a", "delete /app/dir/b", "set /app/new"]
+
+
 def test_changes_during_a_first_look_that_is_cut_off_are_reported():
-    for end in b"\r\n\r\n", b'"index":0}\n', b'"/app/b"', b'"sync"':
-        with Member() as m, CutInFirstLook(m.address, end) as link:
-            for name in "a", "b", "c":
-                m.put("/app/" + name)
-            with Background(m.ctl_words("--endpoints", link.url, "exec-watch", "/app", *SHOW)) as client:
-                wait_for(lambda link=link: link.is_cut, "the first look")
-                m.put("/app/a")  # its event follows all that the relay passes on
-                wait_for(lambda link=link: not link.count_open(), "the cut")
-                remove(m, "/app/b")
-                m.put("/app/new")
-                link.heal()
-                client.says("/app/new")
-                assert changes(client.text()) == ["set /app/a", "delete /app/b", "set /app/new"]
+    for end in b"\r\n\r\n", b'"index":0}\n', b'"/app/dir/b"', b'"sync"':
+        with Member() as m:
+            check_first_look(m, b"x-ndjson", end)
+
+
+def test_changes_during_a_first_look_that_is_cut_off_are_reported_by_etcd():
+    needs("etcd")
+    with Etcd() as etcd:
+        check_first_look(etcd, b'"action":"get"', b'"/app/dir/b"')
 
 
 def change_in_a_gap(m, events):
