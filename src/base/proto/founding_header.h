@@ -6,9 +6,9 @@
 
 #include <inttypes.h>
 
-#define FOUNDING_HEADER "X-Copse-Life"
+#define FOUNDING_HEADER "X-Copse-Founding-Id"
 /* A printf format for the whole line, without its end. */
-#define FOUNDING_HEADER_LINE FOUNDING_HEADER ": %" PRIu64
+#define FOUNDING_HEADER_LINE FOUNDING_HEADER ": %016" PRIx64
 
 /* Returns the id in the value of that header. 0 stands for none, and for a malformed one. */
 uint64_t founding_header_parse(struct span value);
