@@ -27,7 +27,7 @@ static void check_increment(const struct store_op *op)
 {
     int64_t by;
     CP_ASSERT(op->verb == OP_INCR && num_i64(op->value, &by));
-    CP_ASSERT((op->flags & ~(unsigned)OP_HAS_TTL) == 0 && op->exist == OP_EXIST_ANY);
+    CP_ASSERT((op->flags & ~(unsigned)(OP_HAS_TTL | OP_WINDOW)) == 0 && op->exist == OP_EXIST_ANY);
     CP_ASSERT(op->prev_index == 0 && op->prev_value.len == 0);
 }
 
