@@ -8,6 +8,7 @@ import sys
 from lib.cluster import Cluster
 from lib.member import Member
 from system.ui.helpers.tab import HIDE, SHOW, Tab, go, look_at, main, put, retype, settle, show_values, sign_in
+from system.watch.helpers.replace_store import replace_store
 
 OUTAGE = ("Failed to load", "Failed to fetch", "network error")
 ENDED = "The login of ann has ended. Log in again."
@@ -136,13 +137,16 @@ def test_no_old_key_stays_when_a_cluster_returns_with_other_data():
 
 
 def test_no_old_key_stays_when_a_server_returns_with_other_data():
-    def replace_data():
-        server.stop()
-        shutil.rmtree(server.data)
-        server.start()
-
     with Member() as server:
-        check_other_data(server, replace_data)
+        check_other_data(server, lambda: replace_store(server))
+
+
+def test_no_old_key_stays_after_a_second_restore():
+    with Member() as server:
+        backup = server.dir + "/backup"
+        server.ctl("backup", backup)
+        replace_store(server, backup)
+        check_other_data(server, lambda: replace_store(server, backup))
 
 
 def test_a_key_after_the_first_page_outlasts_a_restart():

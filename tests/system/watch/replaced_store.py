@@ -4,12 +4,14 @@
 import json
 import os
 import pathlib
+import shutil
 import signal
 import sys
 
 from lib.background import Background
+from lib.cluster import Cluster
 from lib.harness import run, wait_for
-from lib.member import Member, NamedEtcd, Proxy, has_stopped
+from lib.member import Member, NamedEtcd, Proxy, copse, has_stopped
 from system.watch.helpers.replace_store import pass_index, replace_store
 
 HEADER = "X-Copse-Founding-Id"
@@ -27,6 +29,31 @@ def actions(server, since, named=None):
 
 def wait_from(server, index, named=None):
     return server.ask("GET", "/v2/keys/k?wait=true&waitIndex=%d" % index, headers={HEADER: named} if named else {})
+
+
+def test_restored_members_agree_whichever_starts_last():
+    """Each has drawn an amount of its own, and in one of the rounds the last has the highest."""
+    with Member() as old, Cluster(3) as group:
+        old.put("/k", "saved")
+        old.ctl("backup", old.dir + "/backup")
+        for m in group.all:
+            status, text = copse("restore", old.dir + "/backup", "--data-dir", m.data + ".restored", "--name", m.name,
+                                 "--initial-cluster", group.initial(), "--initial-advertise-peer-urls", m.peer)
+            assert status == 0, text
+        for last in group.all:
+            for m in group.all:
+                shutil.copytree(m.data + ".restored", m.data)
+            first = [m for m in group.all if m is not last]
+            group.start(*first)
+            first[0].insist("/new", "1")
+            group.start(last)
+            for m in group.all:
+                m.has("/new", "1")
+                assert m.node("/new") == first[0].node("/new") and m.get("/k") == "saved"
+            assert len({founding_id(m) for m in group.all}) == 1
+            for m in group.all:
+                m.kill()
+                shutil.rmtree(m.data)
 
 
 def test_each_restore_has_indexes_of_its_own():

@@ -79,7 +79,7 @@ change() {
 fall_behind() {
     env copse --timeout "${PATIENCE_S}s" exec-watch --index-file index /app -- true &
     local pid=$!
-    until [ -e index ]; do
+    until grep -qs '^[1-9]' index; do  # it has 0 during the first pass
         kill -0 $pid
         sleep 0.1
     done
