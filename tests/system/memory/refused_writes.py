@@ -32,6 +32,9 @@ def writes(m):
         m.put(key, LARGE)
     m.put("/app/a", "new")
     lease = m.ask("POST", "/v2/leases/lock", "ttl=3600&value=" + LARGE).json["node"]["createdIndex"]
+    for _ in range(5):
+        assert m.ask("POST", "/v2/keys/jobs", "value=" + LARGE).status == 201
+    receipts = [m.ask("POST", "/v2/pop/jobs", "ttl=3600").json["receipt"] for _ in range(3)]
     trial = m.ask("POST", "/v2/trials", TRIAL).json["id"]
     other = m.ask("POST", "/v2/members", {"peerURLs": [free_url()]}).json["id"]
     m.enable_accounts(ann=(["/%d/%s" % (i, "p" * 100) for i in range(200)], []))
@@ -42,6 +45,11 @@ def writes(m):
         ("PATCH", "/v2/keys/count", "incr=1"),
         ("POST", "/v2/keys/queue", "value=1"),
         ("POST", "/v2/txn", {"then": [{"action": "set", "key": "/txn", "value": ""}, {"action": "set", "key": "/other"}]}),
+        ("POST", "/v2/pop/jobs", None),
+        ("POST", "/v2/pop/jobs", "ttl=3600"),
+        ("PUT", receipts[0], "ttl=0"),
+        ("PUT", receipts[1], "failed=true"),
+        ("DELETE", receipts[2], None),
         ("POST", "/v2/leases/second", "ttl=3600"),
         ("PUT", "/v2/leases/lock", "createdIndex=%d" % lease),
         ("POST", "/v2/history/app", None),
