@@ -112,6 +112,7 @@ def test_a_single_server_of_etcd_2(c):
         check_keys(s, want["key"])
         check_events(s, want)
         check_accounts(s, want)
+        assert s.ask("GET", "/v2/status").json["featureLevel"] == 6
 
 
 def test_a_newer_directory_refuses_unless_its_data_is_the_same(c):
