@@ -71,6 +71,10 @@ def take_expirations(node):
     return own + [at for child in node.get("nodes", []) for at in take_expirations(child)]
 
 
+def without(value, name):
+    return json.loads(json.dumps(value), object_hook=lambda o: {k: v for k, v in o.items() if k != name})
+
+
 def check_answers(member, expected):
     pushed_at = member.timeless("/v2/keys/pushed-at", "root:rootpw")[1].get("node", {}).get("value")
     later = ["/v2/leases", "/v2/history/web?hidden&limit=500", "/v2/keys/web?recursive=true&sorted=true&hidden&at=%s" % pushed_at]
@@ -88,6 +92,9 @@ def check_answers(member, expected):
         if not has_cfg5:
             for change in got[1].get("changes", []):
                 change.pop("last", None)  # programs before 1.0.0 did not show it
+        for name in "kind", "value64":  # programs before 3.1.0 did not show these in the history
+            if "changes" in answer and '"%s"' % name not in json.dumps(answer):
+                got = got[0], without(got[1], name)
         if route == "/v2/members":
             got[1]["members"].sort(key=lambda m: m["id"])
             answer["members"].sort(key=lambda m: m["id"])
