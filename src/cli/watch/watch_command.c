@@ -44,7 +44,9 @@ static enum exit_status show(struct session *s, const struct opts *o, const stru
 {
     SCOPED(fail) f = {0};
 
-    if (exact_values_of_event(s, e, &f) != 0)
+    if (w->forever) /* to end here would lose all later changes too */
+        exact_values_or_warn(s, e, NULL);
+    else if (exact_values_of_event(s, e, &f) != 0)
         return session_fail(&f, EXIT_SERVER);
     if (needs_heading(s, o, w, e)) {
         struct span key = node_text(e->node, "key");
@@ -62,6 +64,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
 {
     struct waiter w;
     int64_t wait_ns = opts_int(o, "wait");
+    bool has_left_out = false;
 
     if (opts_get(o, "wait")->set && wait_ns == 0)
         return session_refuse("--wait must be above 0; leave it out to wait forever");
@@ -92,6 +95,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
         shown = wait_reports(&w, &e);
         if (shown) {
             status = show(s, o, &w, &e);
+            has_left_out = has_left_out || node_has_lost_bytes(e.node);
             known_keys_note(&w.known, &e);
         }
         event_reply_fini(&e);
@@ -99,7 +103,7 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
     key_check_end(w.check);
     wait_end(s, &w);
     if (status == EXIT_NO_CHANGE && w.forever)
-        return EXIT_FINE;
+        return has_left_out ? EXIT_SERVER : EXIT_FINE;
     if (status == EXIT_NO_CHANGE)
         fprintf(stderr, "Error:  no change of %s was seen within %.10g s\n", w.key,
                 (double)wait_ns / NS_PER_S);

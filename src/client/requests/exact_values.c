@@ -171,7 +171,7 @@ int exact_values_of_event(struct session *s, struct event_reply *e, struct fail 
     return rc;
 }
 
-void exact_values_of_write(struct session *s, struct event_reply *e, const struct span *written)
+void exact_values_or_warn(struct session *s, struct event_reply *e, const struct span *written)
 {
     json_t *node = json_object_get(e->root, "node");
 

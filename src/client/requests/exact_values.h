@@ -21,9 +21,9 @@ int exact_values_of_read(struct session *s, json_t *node, uint64_t index,
 /* For the event of a watch, as far as the session's output format shows its values. It fails only
  * for the new value, and warns of a lost old one. */
 int exact_values_of_event(struct session *s, struct event_reply *e, struct fail *f) CP_MUST_CHECK;
-/* The same for the event of this command's own write, which is done, so it only warns. `written` is
- * the value that was sent, or NULL. */
-void exact_values_of_write(struct session *s, struct event_reply *e, const struct span *written);
+/* The same, but it only warns, for a write that is done or a watch that must go on. `written` is
+ * the value that this command has sent, or NULL. */
+void exact_values_or_warn(struct session *s, struct event_reply *e, const struct span *written);
 /* For a JSON list of changes that is printed as it is. A value that stays lost becomes null, with a
  * warning. Returns whether the list had lost any. */
 bool exact_values_of_list(struct session *s, json_t *changes);

@@ -3,10 +3,11 @@
 """No command prints other bytes than those of a value and succeeds, although JSON can hold only UTF-8."""
 import base64
 import json
+import subprocess
 import sys
 
 from lib.background import Background
-from lib.harness import run
+from lib.harness import PATIENCE_S, run, wait_for
 from lib.member import Member
 from system.ctl.helpers.meddler import Stepper
 
@@ -82,6 +83,22 @@ def test_watch_and_history():
         with Stepper(server) as gateway:
             done = gateway.before("GET /v2/keys/d/k?at=", FORGOTTEN).ctl("watch", "-r", "--after-index", str(before), "/d", status=4)
             assert done.stdout == "" and "/d/k is not UTF-8" in done.stderr
+
+
+def test_a_lasting_watch_goes_on_after_a_value_that_cannot_be_read():
+    with Member() as server:
+        before = server.put("/d/k")
+        for value in FIRST, SECOND:
+            store(server, "/d/k", value)
+        server.ctl("history", "--off", "/")
+        words = "watch", "-r", "--forever", "--wait", "1s", "--after-index", str(before), "/d"
+
+        def watch_both_changes():
+            done = subprocess.run(server.ctl_words(*words), capture_output=True, timeout=PATIENCE_S, check=False)
+            return done.stdout == b"[set] /d/k\n[set] /d/k\n" + SECOND + b"\n" and done
+
+        done = wait_for(watch_both_changes, "both changes")  # on a busy machine, a second can be too short
+        assert done.returncode == 4 and b"/d/k is left out" in done.stderr
 
 
 def test_a_write_whose_old_value_cannot_be_read_leaves_it_out():
