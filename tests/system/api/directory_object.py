@@ -62,7 +62,8 @@ def test_another_raw_read_of_a_directory_names_this_form():
         etcd.put("/d/k")
         for query in "?raw", OBJECT + "&depth=1", OBJECT + "&prefix=k":
             error = server.ask("GET", "/v2/keys/d" + query).json
-            assert (error["errorCode"], error["cause"]) == (102, "/d") and "raw&recursive=true" in error["detail"]
+            assert (error["errorCode"], error["cause"]) == (102, "/d") and "Add recursive=true" in error["detail"]
+            assert "&" not in error["detail"]  # curl would show \u0026
         assert list(etcd.ask("GET", "/v2/keys/d" + OBJECT).json) == ["errorCode", "message", "cause", "index"]
 
 
