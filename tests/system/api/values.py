@@ -105,6 +105,8 @@ def test_pages_can_read_tags():
         assert client.ask("GET", "/a", None, origin + [("If-None-Match", '"1"')]).headers[expose] == headers[expose]
         assert expose not in client.ask("GET", "/a", None, origin).headers  # as in v2
         assert expose not in client.ask("GET", "/a?raw").headers
+        for method, path in ("PATCH", "/n?raw&incr=1&window=600"), ("GET", "/n?raw"):
+            assert "X-Copse-TTL" in client.ask(method, path, None, origin).headers[expose].split(", ")
 
 
 NAMES = ["a", "b", "b+", "b&", "c d", "é", "_h", "_", "zz", "zz0"]
