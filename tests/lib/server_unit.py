@@ -66,9 +66,6 @@ def run(unit, pid_file=None):
     environment = environment_of(settings)
     if any("\n%s:" % user not in "\n" + read("/etc/passwd") for user in settings.get("User", [])[-1:] if not user.isdigit()):
         sys.exit(217)  # as systemd does for an unknown user
-    if pid_file:
-        with open(pid_file, "w", encoding="ascii") as f:
-            f.write("%d\n" % os.getpid())
     os.chdir("/")
     for name in settings.get("StateDirectory", []):
         os.makedirs("/var/lib/" + name, exist_ok=True)
@@ -76,6 +73,9 @@ def run(unit, pid_file=None):
         words = words_of(command)
         if os.spawnve(os.P_WAIT, words[0], words, environment) != 0 and not command.startswith("-"):
             sys.exit(1)
+    if pid_file:  # as with systemd, `systemctl start` returns only after those commands
+        with open(pid_file, "w", encoding="ascii") as f:
+            f.write("%d\n" % os.getpid())
     for target in settings.get("StandardOutput", []):
         os.dup2(os.open(target.removeprefix("file:"), os.O_WRONLY | os.O_CREAT, 0o600), 1)
     words = [word.replace("$$", "$") for word in words_of(settings["ExecStart"][0])]
