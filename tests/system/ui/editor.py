@@ -124,16 +124,16 @@ def test_only_what_is_permitted_is_offered():
             put(server, key, "hunter2")
         server.enable_accounts(ann=(["/app/*", "/other/*"], []), bob=(["/app/*", "/other/*"], ["/app/*"]))
         assert list(server.read("/ui/rights")) == ["read", "index"]
-        for user, new, at_home in ("ann", "", ""), ("bob", "New,", "Upload,Delete,Undo this change,"):
+        for user, new, at_home in ("ann", "", "Sort by last write"), ("bob", "New,", "Upload,Delete,Sort by last write,Undo this change"):
             with Tab(server) as page:
                 page.wait_text("Log in to this server.")
                 sign_in(page, user, user + "pw")
                 page.wait_text("created /app/password")
                 page.wait_text("Values")
                 page.wait("!document.querySelector('.unchecked')")
-                assert page.run(OFFERS) == "Show values," + new + ("Download," + at_home).rstrip(",") and "hunter2" not in page.text()
+                assert page.run(OFFERS) == "Show values," + new + "Download," + at_home and "hunter2" not in page.text()
                 go(page, "/other/k")
-                page.wait_text("This member remembers changes")
+                page.wait_text("only root can now see and undo")
                 assert page.run(OFFERS) == "Show values," + new + "Copy,Download" + (",Duplicate" if new else "")
                 if user == "bob":
                     go(page, "/app")

@@ -1,16 +1,14 @@
 #!/usr/bin/env python3
 # suites: slow
 """leases.py [TEST...] - the web page marks the keys that a program holds, and ends no lease without a warning."""
-import contextlib
-import json
 import pathlib
-import socket
 import subprocess
 import sys
 
 from lib.harness import wait_for
 from lib.member import Member
-from system.ui.helpers.tab import HIDE, SHOW, Tab, go, look_at, main, nodes_of, put, retype, settle
+from system.ui.helpers.jobs import add_job, worker_of
+from system.ui.helpers.tab import HIDE, SHOW, Tab, go, look_at, main, nodes_of, put, retype, says, settle
 
 HOLDER = "pid 4711 on web1"
 MARKED = "[...document.querySelectorAll('.row')].filter(e => e.lastChild.textContent.startsWith('held')).map(e => e.node.key).join()"
@@ -22,10 +20,6 @@ def hold(server, key, value=HOLDER):
 
 def bind(server, key, lease):
     assert server.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": key, "value": "hunter2", "lease": lease}]}).status == 200
-
-
-def says(page, selector, text):
-    page.wait("document.querySelector(%r)?.innerText.includes(%s)" % (selector, json.dumps(text)))
 
 
 def test_held_keys_are_marked_and_name_their_holder():
@@ -50,21 +44,6 @@ def test_held_keys_are_marked_and_name_their_holder():
             says(page, ".editor", "A program holds this key")
             put(server, "/jobs/lock", HOLDER)
             page.wait(MARKED + " === '/jobs/token' && !document.querySelector('.editor').innerText.includes('A program holds')")
-
-
-@contextlib.contextmanager
-def worker_of(server, queue):
-    """Yields its name."""
-    with subprocess.Popen(server.ctl_words("pop", "--ttl", "1h", queue, "--", "sleep", "1000")) as worker:
-        try:
-            wait_for(lambda: server.read("/v2/leases")["leases"], "the claim")
-            yield "pid %d on %s" % (worker.pid, socket.gethostname())
-        finally:
-            worker.terminate()
-
-
-def add_job(server):
-    return server.ask("POST", "/v2/keys/jobs", "value=a").json["node"]["key"]
 
 
 def test_a_running_job_names_its_worker():

@@ -141,6 +141,36 @@ def test_passing_over_a_key_shows_no_value():
             page.wait("document.activeElement.tagName === 'TEXTAREA'")
 
 
+def test_enter_after_a_search_opens_its_hit_and_no_earlier_key():
+    def search(text, *keys):
+        retype(page, "#filter", text)
+        for key in keys:
+            page.press(key)
+
+    def is_at(key, seen):
+        page.wait("document.querySelector('.heading h1')?.textContent === %r" % key)
+        assert secrets(page) == seen and not page.run("!!document.querySelector('.editor, dialog')")
+
+    with Member() as server:
+        for key, name in ("/db1", "a"), ("/db2", "b"), ("/other/deep/mail", "c"):
+            put(server, key, "secret-" + name)
+        with Tab(server) as page:
+            page.wait_text("other/")
+            search("db", "Enter")
+            page.wait("document.querySelectorAll('.row').length === 2")
+            page.press("ArrowDown")
+            is_at("/db1", "")
+            search("nowhere", "Enter", "Enter", "Delete")
+            page.wait("!document.getElementById('search-note').textContent")
+            is_at("/db1", "")
+            search("mail", "Enter", "Enter")  # before the search has ended
+            is_at("/other/deep/mail", "c")
+            search("db", "Enter", "Enter")
+            is_at("/db1", "")
+            page.press("Enter")
+            is_at("/db1", "a")
+
+
 def test_a_phone_offers_the_value_of_the_only_readable_key():
     """The user lands on that key, where a phone hides the list and its switch."""
     with Member() as server:

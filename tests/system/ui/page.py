@@ -543,7 +543,9 @@ def make_picture():
         fill(server)
         with Tab(server, "#/services/web/web1", width=900, height=480) as page:
             page.wait_text("expires in")
-            page.wait("!document.getElementById('live').hidden && !document.getAnimations().length")
+            page.wait_text("last write")
+            page.wait_text("This member remembers changes")
+            page.wait("!document.getElementById('live').hidden && !document.getAnimations().length && !document.querySelector('.unchecked')")
             page.picture(sys.argv[2])
 
 

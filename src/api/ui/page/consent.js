@@ -1,7 +1,7 @@
 /* Consent has its own button, and covers only what was shown. */
 import {ask, count, el, isSame, readValue} from './base.js';
+import {readDirectoryFacts} from './leases.js';
 import {readable} from './rights.js';
-import {readFacts} from './tree.js';
 
 /* Cancel has the focus, because the user may still be typing. */
 export function confirmed(question, verb, ...fields) {
@@ -26,13 +26,13 @@ export async function writeIfUnchanged(key, seen, write) {
 	});
 }
 
-/* SEEN is a result of readFacts. The tree index would also change with each heartbeat. */
+/* SEEN is a result of readDirectoryFacts. The tree index would also change with each heartbeat. */
 export async function checkDirectory(seen) {
-	const now = await readFacts(seen.key, '&quorum=true');
+	const now = await readDirectoryFacts(seen.key, '&quorum=true');
 	if (now?.createdIndex !== seen.createdIndex) {
 		throw new Error(`Somebody has ${now ? 'replaced' : 'deleted'} this directory. Cancel, and look again.`);
 	}
 	if (now.count !== seen.count) {
-		throw new Error(`This directory now has ${count(now.count ?? 0, 'key')}. Cancel, and look again.`);
+		throw new Error(`This directory now has ${count(now.count, 'key')}. Cancel, and look again.`);
 	}
 }

@@ -14,6 +14,7 @@ KEYS = {"/app/config": CONFIG, "/app/motd": "Maintenance on Sunday, 06:00 to 07:
 HIDE = """Object.defineProperty(document, 'hidden', {get: () => window.isHidden, configurable: true});
     window.isHidden = true; document.dispatchEvent(new Event('visibilitychange'))"""
 SHOW = "window.isHidden = false; document.dispatchEvent(new Event('visibilitychange'))"
+UNDO_OFFERS = "[...document.querySelectorAll('.undo, .no-undo')].map(e => e.textContent).join()"
 BROWSER = None  # one for all tests
 
 
@@ -72,6 +73,10 @@ def go(page, at):
     page.run("location.hash = " + json.dumps(at))
 
 
+def says(page, selector, text):
+    page.wait("document.querySelector(%r)?.innerText.includes(%s)" % (selector, json.dumps(text)))
+
+
 def show_values(page):
     page.wait("!!document.querySelector('nav [aria-current]')")
     page.activate("#show-values")
@@ -87,6 +92,14 @@ def settle(page):
     """Waits until no write is running. Returns what the dialog or the editor then says, if one is open."""
     page.wait("!document.querySelector('[aria-busy], dialog:not([open])')")
     return page.run("(document.querySelector('dialog .error') ?? document.querySelector('.editor [role=alert]'))?.textContent")
+
+
+def undo(page, offer):
+    """Undoes the newest change, once its button begins with OFFER."""
+    page.wait("document.querySelector('.transaction :is(.undo, .no-undo, .unchecked)')?.matches('.undo') && %s.startsWith(%r)" % (UNDO_OFFERS, offer))
+    page.activate("button.undo")
+    page.activate("dialog button.main")
+    assert settle(page) is None
 
 
 def nodes_of(server, top="/"):

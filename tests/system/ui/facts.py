@@ -1,0 +1,186 @@
+#!/usr/bin/env python3
+# suites: slow
+"""facts.py [TEST...] - the web page shows the mode, version and last write of a key, keeps the mode, and sorts by the last write."""
+import pathlib
+import shlex
+import subprocess
+import sys
+
+from lib.harness import wait_for
+from lib.member import Member, NamedEtcd
+from system.ui.browser import CTRL
+from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, says, settle, show_values, undo
+from system.upgrade.helpers.mixed_versions import upgraded_member
+
+COLUMN = "[...document.querySelectorAll('.values td:nth-child(%d)')].map(e => e.textContent)"
+
+
+def mode_of(server, key):
+    return server.node(key + "?facts").get("mode")
+
+
+def facts_line(page):
+    page.wait("!!document.querySelector('.facts:not(.refreshed)')")
+    return page.run("document.querySelector('.facts').textContent")
+
+
+def save(page, text):
+    page.click("button.edit")
+    retype(page, "textarea", text)
+    page.press("Enter", CTRL)
+    assert settle(page) is None
+
+
+def copy(page, action, target):
+    page.click("button." + action)
+    retype(page, "dialog input", target)
+    page.press("Enter")
+    assert settle(page) is None
+    page.wait("document.querySelector('.heading h1')?.textContent.replace(/\\/$/, '') === %r" % target)
+
+
+def download(server, page, name):
+    path = pathlib.Path(server.dir, "downloads", name)
+    page.browser.command("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(path.parent))
+    page.click("button.download")
+    wait_for(lambda: path.exists() and path.stat().st_size, "the download")
+    return path
+
+
+def test_the_panel_follows_the_facts():
+    with Member() as server:
+        put(server, "/k", "1")
+        with Tab(server, "#/k") as page:
+            written = page.run("new Date(%r).toLocaleString()" % server.node("/k?facts")["modifiedTime"])
+            assert facts_line(page) == "version 1 · last write " + written
+            put(server, "/k", "1", mode="600")
+            says(page, ".facts", "mode 600 · version 2 · last write ")
+            says(page, ".transaction", "mode: none → 600")
+            look_at(page, "facts")
+            undo(page, "Undo this change")
+            assert mode_of(server, "/k") is None
+
+
+def test_each_write_keeps_the_mode():
+    with Member() as server:
+        put(server, "/app/run", "1", mode="750")
+        put(server, "/app/plain", "1")
+        with Tab(server, "#/app/run") as page:
+            save(page, "2")
+            path = pathlib.Path(server.dir, "file")
+            path.write_text("3", "ascii")
+            says(page, "pre.value", "2")
+            page.choose_file(path)
+            page.click("dialog button.main")
+            says(page, "pre.value", "3")
+            copy(page, "duplicate", "/app/copy")
+            copy(page, "rename", "/app/moved")
+            go(page, "/app")
+            says(page, ".heading", "/app/\n")
+            copy(page, "duplicate", "/two")
+            copy(page, "rename", "/three")
+            assert [mode_of(server, top + name) for top in ("/app", "/three") for name in ("/run", "/moved", "/plain")] == ["750", "750", None] * 2
+
+
+def test_a_key_that_is_created_again_keeps_its_mode():
+    with Member() as server:
+        put(server, "/password", "1", mode="600")
+        with Tab(server, "#/password") as page:
+            says(page, ".facts", "mode 600")
+            page.click("button.edit")
+            retype(page, "textarea", "2")
+            server.ctl("rm", "/password")
+            page.press("Enter", CTRL)
+            assert settle(page).startswith("Not saved. Somebody deleted this key")
+            page.activate("button.overwrite")
+            assert settle(page) is None and mode_of(server, "/password") == "600"
+
+
+def test_a_download_keeps_the_mode_or_says_how():
+    with Member() as server, Member() as other:
+        put(server, "/app/my key", "1", mode="600")
+        put(server, "/app/plain", "1", mode="644")
+        with Tab(server, "#/app") as page:
+            other.ctl("import", str(download(server, page, "app.json")))
+            assert mode_of(other, "/app/my%20key") == "600"
+            go(page, "/app/plain")
+            says(page, ".heading", "/app/plain")
+            download(server, page, "plain")
+            assert not page.run("!!document.querySelector('dialog')")
+            go(page, "/app/my key")
+            says(page, ".heading", "/app/my key")
+            path = download(server, page, "my key")
+            subprocess.run(shlex.split(page.wait("document.querySelector('dialog .command')?.textContent")), cwd=path.parent, check=True)
+            assert path.stat().st_mode & 0o777 == 0o600
+
+
+def has_names(page, *names):
+    page.wait("%s.slice(0, %d).join() === %r" % (COLUMN % 1, len(names), ",".join(names)))
+
+
+def test_the_table_is_sorted_by_the_last_write_of_all_keys():
+    with Member() as server:
+        put(server, "/app/beat", "up", ttl=600)
+        then = [{"action": "set", "key": "/app/k%03d" % n, "value": "old"} for n in range(600)]  # more than the tree reads at first
+        assert server.ask("POST", "/v2/txn", {"then": then}).status == 200
+        for key in "/app/z/deep", "/app/a":
+            put(server, key, "value" + key)
+        with Tab(server, "#/app") as page:
+            has_names(page, "a", "beat", "k000")
+            page.click("button.sort")
+            has_names(page, "a", "z/deep", "k599")
+            assert "value/app" not in page.text()
+            show_values(page)
+            put(server, "/app/k300", "new")
+            has_names(page, "k300", "a", "z/deep")
+            assert page.run(COLUMN % 2)[:3] == ["new", "value/app/a", "value/app/z/deep"]
+            assert page.run(COLUMN % 3)[0] == page.run("new Date(%r).toLocaleString()" % server.node("/app/k300?facts")["modifiedTime"])
+            look_at(page, "by-last-write")
+            page.click("button.sort")
+            has_names(page, "a", "beat", "k000")
+
+
+def test_too_many_keys_are_left_to_the_command():
+    with Member() as server:
+        for first in range(0, 20000, 4000):
+            then = [{"action": "set", "key": "/app/%d" % n, "value": ""} for n in range(first, first + 4000)]
+            assert server.ask("POST", "/v2/txn", {"then": then}).status == 200
+        with Tab(server, "#/app") as page:
+            page.click("button.sort")
+            has_names(page, "19999", "19998")
+            put(server, "/app/last", "")
+            command = page.wait("document.querySelector('#panel .command')?.textContent")
+            assert "/app/last" in server.ctl(*shlex.split(command)[3:]).stdout
+
+
+def test_an_unfinished_upgrade_has_no_facts():
+    with upgraded_member() as server:
+        indexes = [put(server, "/app/" + name, "1")["modifiedIndex"] for name in "ab"]
+        with Tab(server, "#/app") as page:
+            page.click("button.sort")
+            has_names(page, "b", "a")
+            assert page.run(COLUMN % 3) == ["index %d" % index for index in reversed(indexes)]
+            go(page, "/app/a")
+            assert facts_line(page) == ""
+            save(page, "2")
+            says(page, "pre.value", "2")
+            copy(page, "duplicate", "/app/c")
+            server.ctl("member", "finish-upgrade")
+            save(page, "3")
+            says(page, ".facts", "version 1 · last write ")
+
+
+def test_a_server_named_etcd_has_a_panel_and_an_order():
+    with NamedEtcd() as server:
+        for name in "ab":
+            put(server, "/app/" + name, "1")
+        with Tab(server, "#/app") as page:
+            page.click("button.sort")
+            has_names(page, "b", "a")
+            go(page, "/app/a")
+            save(page, "2")
+            assert server.get("/app/a") == "2"
+
+
+if __name__ == "__main__":
+    sys.exit(main())

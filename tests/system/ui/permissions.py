@@ -1,0 +1,85 @@
+#!/usr/bin/env python3
+# suites: slow
+"""permissions.py [TEST...] - an open web page follows changes of the accounts, and explains refusals in plain words."""
+import sys
+
+from lib.member import Member
+from system.ui.browser import CTRL
+from system.ui.helpers.tab import Tab, look_at, main, put, retype, says, settle, sign_in, undo
+
+
+def log_in(page, user):
+    page.wait_text("Log in to this server.")
+    sign_in(page, user, user + "pw")
+    assert settle(page) is None
+
+
+def change_role(server, verb, **patterns):
+    server.change_accounts("roles/ann", {"role": "ann", verb: {"kv": patterns}}, "root:rootpw")
+
+
+def test_an_undo_that_only_root_can_do_says_so():
+    with Member() as server:
+        put(server, "/app/db/host", "db1")
+        server.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(server, "#/app/db") as page:
+            log_in(page, "ann")
+            page.click("button.danger")
+            says(page, "dialog", "Only root can undo what was before a change of accounts.")
+            page.type("db")
+            page.press("Enter")
+            page.wait_text("Undo this deletion")
+            assert "only root can now" not in page.text()
+            server.change_accounts("users/bob", {"user": "bob", "password": "bobpw"}, "root:rootpw")
+            page.wait_text("only root can now see and undo")
+            assert "hour" not in page.text() and "Undo this" not in page.text()
+            look_at(page, "only-root")
+            page.click("#who")
+            sign_in(page, "root", "rootpw")
+            undo(page, "Undo this deletion")
+            assert server.get("/app/db/host") == "db1"
+
+
+def test_buttons_and_keys_follow_the_permissions():
+    with Member() as server:
+        for key in "/app/k", "/other/k":
+            put(server, key, "1")
+        server.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(server, "#/app/k") as page:
+            log_in(page, "ann")
+            page.wait("!!document.querySelector('button.edit') && !document.getElementById('live').hidden")
+            change_role(server, "revoke", write=["/app/*"])
+            page.wait_text("ann may not change this key.")
+            assert not page.run("!!document.querySelector('button.edit, button.danger, #new-key:not([hidden])')")
+            change_role(server, "grant", read=["/other/*"], write=["/app/*"])
+            says(page, "#rows", "other/")
+            page.wait("!!document.querySelector('button.edit')")
+            put(server, "/app/k", "later")
+            says(page, "pre.value", "later")
+
+
+def test_the_header_offers_a_login_once_authentication_is_enabled():
+    for guest in ([], []), (["/*"], ["/*"]):
+        with Member() as server, Tab(server) as page:
+            page.wait("!document.getElementById('live').hidden")
+            assert "Log in" not in page.text()
+            server.enable_accounts(guest=guest)
+            says(page, "header", "Log in")
+
+
+def test_refusals_have_plain_words():
+    with Member() as server:
+        put(server, "/app/db/host", "db1")
+        server.enable_accounts(guest=(["/*"], ["/app/*"]))
+        with Tab(server, "#new") as page:
+            retype(page, "input.name", "/app/db")
+            page.press("Enter", CTRL)
+            assert settle(page) == "Not saved. /app/db is a directory, so it has no value."
+            retype(page, "input.name", "/other")
+            page.press("Enter", CTRL)
+            page.click("dialog button.cancel")
+            assert settle(page) == "Not saved. Guests have no permission for this. Log in first."
+
+
+if __name__ == "__main__":
+    sys.exit(main())

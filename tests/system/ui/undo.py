@@ -1,0 +1,141 @@
+#!/usr/bin/env python3
+# suites: slow
+"""undo.py [TEST...] - the web page undoes changes of keys with a TTL, and renames, and says what an undo cannot do."""
+import sys
+
+from lib.member import Member
+from system.ui.helpers.tab import UNDO_OFFERS, Tab, go, look_at, main, nodes_of, put, retype, says, settle, undo
+from system.upgrade.helpers.mixed_versions import upgraded_member
+
+HOUR = 3600
+DETAILS = "[...document.querySelectorAll('.transaction')].map(e => e.querySelector('.details')?.textContent ?? '')"
+
+
+def hours_of(server, key):
+    return round(server.node(key).get("ttl", 0) / HOUR)
+
+
+def wait_for_checks(page, transactions):
+    page.wait("document.querySelectorAll('.transaction').length === %d && !document.querySelector('.unchecked')" % transactions)
+
+
+def test_a_wrong_write_of_a_key_with_a_ttl_is_undone():
+    for opened in "/app/sale", "/app":
+        with Member() as server:
+            put(server, "/app/sale", "on", ttl=5 * HOUR)
+            with Tab(server, "#" + opened) as page:
+                for n, (value, ttl) in enumerate((("off", {"ttl": 5 * HOUR}), ("on", {"ttl": HOUR}), ("off", {}))):
+                    put(server, "/app/sale", value, **ttl)
+                    wait_for_checks(page, 2 + 2 * n)
+                    undo(page, "Undo this change")
+                    assert (server.get("/app/sale"), hours_of(server, "/app/sale")) == ("on", 5)
+
+
+def test_a_deleted_key_with_a_ttl_comes_back_as_promised():
+    with Member() as server:
+        put(server, "/app/sale", "on", ttl=5 * HOUR)
+        with Tab(server, "#/app/sale") as page:
+            page.click("button.danger")
+            says(page, "dialog", "You can undo this under History for up to an hour, unless this member crashes. That ends when its TTL")
+            page.activate("dialog button.danger")
+            undo(page, "Undo this deletion")
+            assert (server.get("/app/sale"), hours_of(server, "/app/sale")) == ("on", 5)
+
+
+def test_only_versions_that_can_come_back_are_offered():
+    offers = "[...document.querySelectorAll('.transaction')].map(e => !!e.querySelector('.restore'))"
+    for opened in "/app/sale", "/app":
+        with Member() as server:
+            put(server, "/app/sale", "brief", ttl=1)
+            put(server, "/app/sale", "on", ttl=5 * HOUR)
+            put(server, "/app/sale", "off", ttl=HOUR)
+            put(server, "/clock", "", ttl=1)
+            server.has("/clock", None)
+            with Tab(server, "#" + opened) as page:
+                page.wait("!!document.querySelector('.restore') && !document.querySelector('.unchecked')")
+                seen = page.run(offers)
+                assert seen[:2] == [False, True] and not any(seen[2:])
+                page.activate("button.restore")
+                says(page, "dialog", "Restore /app/sale to what it was")
+                look_at(page, "restore-ttl")
+                page.activate("dialog button.main")
+                assert settle(page) is None and (server.get("/app/sale"), hours_of(server, "/app/sale")) == ("on", 5)
+
+
+def test_heartbeats_alone_offer_no_way_back_for_their_directory():
+    with Member() as server:
+        put(server, "/app/port", "80")
+        put(server, "/app/beat", "up", ttl=HOUR)
+        with Tab(server, "#/app") as page:
+            wait_for_checks(page, 2)
+            assert "Go back" not in page.text()
+            put(server, "/app/port", "81")
+            page.wait("!!document.querySelector('.transaction:last-child .restore')")
+
+
+def test_a_change_of_only_the_ttl_has_details():
+    with Member() as server:
+        for value, ttl in ("1", {}), ("2", {}), ("2", {"ttl": HOUR}), ("2", {}):
+            put(server, "/k", value, **ttl)
+        with Tab(server, "#/k") as page:
+            wait_for_checks(page, 4)
+            removed, *rest = page.run(DETAILS)
+            assert removed.startswith("TTL: ") and removed.endswith(" → none") and rest == ["TTL: none → 1 h", "", ""]
+            look_at(page, "ttl-details")
+
+
+def begin_rename(page, source, target):
+    """Returns what the dialog says."""
+    go(page, source)
+    page.wait("document.querySelector('.heading h1')?.textContent.replace(/\\/$/, '') === %r" % source)
+    page.click("button.rename")
+    retype(page, "dialog input", target)
+    return page.run("document.querySelector('dialog').innerText")
+
+
+def test_rename_says_first_that_its_undo_would_split_a_directory():
+    with Member() as server, Tab(server) as page:
+        put(server, "/app/port", "80")
+        assert "TTL" not in begin_rename(page, "/app", "/new")
+        put(server, "/app/deep/_beat", "up", ttl=HOUR)
+        page.press("Enter")
+        assert settle(page).startswith("Not renamed yet.") and server.node("/new") is None
+        page.press("Escape")
+        settle(page)
+        assert "This holds 1 key with a TTL, which an undo would leave at the new name." in begin_rename(page, "/app", "/new")
+        look_at(page, "rename-ttl")
+        page.press("Enter")
+        page.wait("location.hash === '#/new' && %s.startsWith('Undo this rename')" % UNDO_OFFERS)
+        page.activate("button.undo")
+        says(page, "dialog", "Keys with a TTL stay at the new name.")
+        page.press("Escape")
+        settle(page)
+        assert "the rename cannot be undone" in begin_rename(page, "/new/deep/_beat", "/beat")
+
+
+def test_the_undo_of_a_rename_leads_to_the_old_name():
+    for server in Member(), upgraded_member():
+        with server, Tab(server) as page:
+            put(server, "/old/k", "1")
+            begin_rename(page, "/old", "/new")
+            page.press("Enter")
+            page.wait("document.querySelector('.heading h1')?.textContent === '/new/'")
+            page.wait(UNDO_OFFERS + " === 'Undo this rename'")
+            page.activate("button.undo")
+            says(page, "dialog", "Undo the rename of /old at index")
+            page.activate("dialog button.main")
+            page.wait("document.querySelector('.heading h1')?.textContent === '/old/'")
+            assert list(nodes_of(server)) == ["", "old", "old/k"]
+
+
+def test_a_message_does_not_make_a_rename():
+    with Member() as server:
+        then = [{"action": "set", "key": key, "value": "1"} for key in ("/a/k", "/b/k")]
+        assert server.ask("POST", "/v2/txn", {"then": then, "message": "mv /a /b"}).status == 200
+        with Tab(server, "#/b") as page:
+            undo(page, "Undo this change")
+            assert (server.get("/a/k"), server.node("/b/k")) == ("1", None)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
