@@ -541,7 +541,7 @@ def test_text_has_contrast():
 def make_picture():
     with Member() as server:
         fill(server)
-        with Tab(server, "#/services/web/web1", width=900, height=480) as page:
+        with Tab(server, "#/services/web/web1", width=900, height=414) as page:
             page.wait_text("expires in")
             page.wait_text("last write")
             page.wait_text("This member remembers changes")
