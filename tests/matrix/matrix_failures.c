@@ -198,6 +198,13 @@ void matrix_failures(uint64_t seed, unsigned stride)
     static const int errnums[] = {EIO, EIO, ENOSPC, EROFS, EMFILE};
     unsigned i = (unsigned)(seed % 30); /* another seed, other combinations */
     unsigned each = stride > 3 ? 2 : 6; /* so many from the first on */
+    /* The disk is full while the cluster is founded, and only its first entries survive. */
+    const struct failure at_founding = {.trouble = GATE_FAIL_ON,
+                                        .where = GATE_LOG,
+                                        .call = FAULT_DATASYNC,
+                                        .n = 5,
+                                        .errnum = ENOSPC};
+    run_case(&at_founding, 55);
     for (unsigned call = 0; call < GATE_KINDS; call++)
         for (unsigned where = GATE_LOG; where <= GATE_SNAP; where++)
             for (unsigned n = 1; n < 200; n += n < each ? 1 : n < 30 ? stride : stride * 7, i++) {
