@@ -131,7 +131,7 @@ def write_patient_copse(path):
     """The pages name no timeouts, and a busy machine can exceed the usual ones."""
     program = shlex.quote(os.environ["COPSE"])
     with open(path, "x") as f:
-        f.write('#!/bin/sh\ncase $1 in serve | service | verify | restore | kept) exec %s "$@" ;; esac\nexec %s %s "$@"\n' % (program, program, shlex.join(PATIENT)))
+        f.write('#!/bin/sh\ncase $1 in serve | service | verify | dump | restore | kept) exec %s "$@" ;; esac\nexec %s %s "$@"\n' % (program, program, shlex.join(PATIENT)))
     os.chmod(path, 0o755)
 
 
