@@ -106,16 +106,18 @@ def test_the_files_of_pull_get_no_copy():
 
 
 def test_in_a_state_without_sums_only_a_later_file_is_an_edit():
-    with Machine() as m:
-        m.store({"edited": "1", "secret": "1"})
-        m.pull()
-        (m.home / ".dest.copse/sums").unlink()  # 3.0.0 wrote none
-        (m.dest / "edited").write_text("fix")
-        later_ns = (m.home / ".dest.copse/marks").stat().st_mtime_ns + 10**9
-        os.utime(m.dest / "edited", ns=(later_ns, later_ns))
-        m.store({"secret": "2"})
-        m.pull()
-        assert kept(m) == [("edited", 1, "edited")]
+    for way in (), ("--state-dir", "state"):
+        with Machine() as m:
+            m.store({"edited": "1", "secret": "1"})
+            m.pull()
+            (m.home / ".dest.copse/sums").unlink()  # 3.0.0 wrote none
+            (m.dest / "edited").write_text("fix")
+            for time_s, path in enumerate(("dest/secret", ".dest.copse/marks", "dest/edited")):
+                os.utime(m.home / path, (time_s, time_s))
+            m.store({"secret": "2"})
+            m.fails(6, "check command", *way, "--check", "false {}")
+            assert m.pull(*way).stderr.count("Warning") == 1
+            assert printed(m, *way, "edited") == b"fix"
 
 
 def test_the_original_and_moved_files_are_listed_too():
