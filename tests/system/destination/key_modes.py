@@ -50,6 +50,17 @@ def test_pull_takes_away_only_the_x_that_it_has_set():
             assert pulled(m, *way)["later"] == "755"
 
 
+def test_a_closed_file_that_returns_gets_no_x_of_its_old_key():
+    with Machine() as m:
+        store(m, stays="644", script="700", data="700", theirs="600")
+        m.pull()
+        (m.dest / "theirs").chmod(0o700)
+        m.replace({"stays": "value"})
+        m.pull()
+        store(m, script="755", data="644", theirs="644")
+        assert pulled(m) == {"stays": "644", "script": "700", "data": "600", "theirs": "700"}
+
+
 def test_a_rollback_takes_the_x_of_a_single_file_away():
     with Machine() as m:
         m.store("value")
@@ -128,6 +139,33 @@ def test_a_closed_template_closes_its_file_without_a_choice():
         m.fails(1, '"conf": has mode 644', "--template", "/templates")
         m.ctl("set", "--mode", "600", "/templates/conf.jq", ".port")
         assert pulled(m, "--template", "/templates") == {"conf": "600", "plain": "644"}
+
+
+def test_a_closed_file_for_inclusion_counts_as_a_closed_value():
+    needs("jq")
+    options = "--template", "/templates"
+    with Machine() as m:
+        store(m, port="644")
+        m.store({"conf.jq": 'include "_lib/login"; password', "_lib": {"login.jq": 'def password: "none";'}, "plain": "text"}, "/templates")
+        assert pulled(m, *options) == {"conf": "644", "plain": "644"}
+        m.ctl("set", "--mode", "600", "/templates/_lib/login.jq", 'def password: "secret";')
+        m.fails(1, "may now hold the closed value /templates/_lib/login.jq", *options)
+        (m.dest / "conf").unlink()
+        assert pulled(m, *options) == {"conf": "600", "plain": "644"}
+
+
+def test_a_closed_file_that_is_copied_closes_no_other_and_cannot_be_included():
+    needs("jq")
+    options = "--template", "/templates"
+    with Machine() as m:
+        store(m, port="644")
+        m.store({"conf.jq": ".port"}, "/templates")
+        m.ctl("set", "--mode", "600", "/templates/login.json", '"secret"')
+        assert pulled(m, *options) == {"conf": "644", "login.json": "600"}
+        m.store({"conf.jq": 'import "login" as $login; $login[0]'}, "/templates")
+        m.fails(6, "to include a closed or encrypted file, begin its name with _", *options)
+        m.ctl("set", "--mode", "644", "/templates/login.json", '"public"')
+        assert pulled(m, *options)["conf"] == "644" and content(m.dest)["conf"] == b"public\n"
 
 
 def test_the_advice_for_a_general_mode_keeps_the_file_closed():
