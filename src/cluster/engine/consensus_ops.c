@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/memory/memory.h"
+#include "data/store/history/past_keep.h"
 
 #include <stdlib.h>
 #include <unistd.h>
@@ -41,6 +42,12 @@ static void keep_within_memory(struct engine *e)
         return;
     while (store_reclaim(e->state.store, UINT32_MAX))
         continue;
+    if (memory_resident() <= memory_ceiling(e->env.memory))
+        return;
+    /* The recent changes must never keep a member from starting. */
+    state_machine_publish(&e->state);
+    past_keep_give_up_recent(e->state.store);
+    mem_trim();
     if (memory_resident() <= memory_ceiling(e->env.memory))
         return;
     (void)memory_too_small(e->env.memory, e->log.replay_bytes, &err);

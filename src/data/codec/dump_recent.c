@@ -5,13 +5,13 @@
 #include <inttypes.h>
 
 bool dump_recent_begin(struct dump_past *d, struct buf *b, const struct version *v,
-                       uint64_t cluster_id)
+                       uint64_t founding_id)
 {
     const struct past_rule *recent = v->recent;
     if (recent == NULL || recent->oldest == v->index)
         return false;
     buf_printf(b, "{\"recent\":%" PRIu64 ",\"cluster\":", v->index);
-    lines_hex(b, cluster_id, 16);
+    lines_hex(b, founding_id, 16);
     buf_printf(b, ",\"bytes\":%" PRIu64 ",\"oldest\":%" PRIu64 ",\"time\":%" PRId64, recent->bytes,
                recent->oldest, recent->oldest_ns);
     buf_printf(b, ",\"accounts\":%" PRIu64 ",\"refresh\":%" PRIu64 "}\n", recent->accounts_index,

@@ -9,17 +9,17 @@ enum phase { AT_HEAD, AT_CHANGES, COMPLETE, UNRELATED, MALFORMED };
 struct load_recent {
     enum phase phase;
     struct store *store;
-    uint64_t cluster_id;
+    uint64_t founding_id;
     struct load_past *past;
     struct buf carry; /* the beginning of a line whose end has not been fed */
     struct buf key;
 };
 
-struct load_recent *load_recent_new(struct store *s, uint64_t cluster_id)
+struct load_recent *load_recent_new(struct store *s, uint64_t founding_id)
 {
     struct load_recent *r = mem_alloc(sizeof *r);
     *r = (struct load_recent){
-        .store = s, .cluster_id = cluster_id, .past = load_past_new(store_index(s), false)};
+        .store = s, .founding_id = founding_id, .past = load_past_new(store_index(s), false)};
     return r;
 }
 
@@ -34,16 +34,16 @@ void load_recent_free(struct load_recent *r)
 static enum phase read_head(struct load_recent *r, struct line *l)
 {
     struct past_rule head = {0};
-    uint64_t index = store_index(r->store), saved_index, cluster_id;
+    uint64_t index = store_index(r->store), saved_index, founding_id;
     if (!line_named_u64(l, "{\"recent\":", &saved_index) || !line_text(l, ",\"cluster\":") ||
-        !line_hex(l, 16, &cluster_id) || !line_named_u64(l, ",\"bytes\":", &head.bytes) ||
+        !line_hex(l, 16, &founding_id) || !line_named_u64(l, ",\"bytes\":", &head.bytes) ||
         !line_named_u64(l, ",\"oldest\":", &head.oldest) ||
         !line_named_i64(l, ",\"time\":", &head.oldest_ns) ||
         !line_named_u64(l, ",\"accounts\":", &head.accounts_index) ||
         !line_named_u64(l, ",\"refresh\":", &head.refresh_index) || !line_text(l, "}") ||
         head.bytes > PAST_BYTES_MAX)
         return MALFORMED;
-    if (cluster_id != r->cluster_id || head.oldest >= index || saved_index < index)
+    if (founding_id != r->founding_id || head.oldest >= index || saved_index < index)
         return UNRELATED;
     head.accounts_index = num_min(head.accounts_index, index);
     head.refresh_index = num_min(head.refresh_index, index);

@@ -8,11 +8,11 @@
 struct load_recent;
 
 /* Nobody may read S before load_recent_finish. */
-struct load_recent *load_recent_new(struct store *s, uint64_t cluster_id);
+struct load_recent *load_recent_new(struct store *s, uint64_t founding_id);
 /* Takes the next BYTES, which may end within a line. Returns false if it needs no more. */
 bool load_recent_feed(struct load_recent *r, struct span bytes);
 /* Gives the store its recent changes, and frees R. The store gets none if they belong to another
- * cluster, or do not lead up to the snapshot. Returns false only if the lines are malformed. */
+ * founding, or do not lead up to the snapshot. Returns false only if the lines are malformed. */
 bool load_recent_finish(struct load_recent *r);
 /* Frees R, and gives the store no changes. */
 void load_recent_free(struct load_recent *r);

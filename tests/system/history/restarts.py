@@ -3,6 +3,7 @@
 """The changes of the last hour outlast a restart. The log brings back the newest, and a clean stop saves the rest in a file."""
 import pathlib
 import re
+import shutil
 import stat
 import sys
 
@@ -130,6 +131,25 @@ def test_a_bad_file_is_reported_and_ignored():
             m.start()
             assert reason in m.log().rpartition("history.not_loaded")[2].partition("\n")[0]
             assert is_forgotten(m, "/app/port", good) and not saved_file(m).exists()
+
+
+def test_the_file_of_an_earlier_founding_is_ignored():
+    """The same flags give both foundings the same cluster id."""
+    with Member(*SNAPSHOTS) as m:
+        good = slip(m)
+        take_snapshot(m)
+        assert m.stop() == 0
+        earlier = saved_file(m).read_bytes()
+        shutil.rmtree(m.data)
+        pathlib.Path(m.log_path).write_bytes(b"")  # take_snapshot must not find the earlier snapshots
+        m.start()
+        for value in "443", "8443":
+            m.put("/app/port", value)
+        take_snapshot(m)
+        assert m.stop() == 0
+        saved_file(m).write_bytes(earlier)
+        m.start()
+        assert is_forgotten(m, "/app/port", good)
 
 
 def test_a_restart_shows_nothing_that_was_hidden():
