@@ -4,7 +4,7 @@
 
   COPSE=src/copse released_data.py [NAME ...]
 
-released/COMMIT.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
+released/VERSION.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
 tools/record-data writes such an archive. One that it writes with this program is opened too, which tests the tool.
 The cluster runs at the addresses that its members know, in a network of its own; skipped where none can be made.
 """
