@@ -1,23 +1,42 @@
 /* Decides when the health command, CMD, runs, and who is to blame if it fails. Pure. It changes no
  * file.
  *
- * A bake follows each change but a live one. After the grace, CMD runs once a second. Three
- * failures fail the bake, in a row or not, and so does a failure of its last run. A bake can be
- * patient for some time: failures before the first pass do not count then.
+ * The words:
  *
- * One failure may be a coincidence, so it takes two to refuse a version. And while neither version
- * passes, they alternate in shifts:
+ *     newest    the version that the keys have now
+ *     proven    the last version that has passed a bake on this machine, to which it can go back
+ *     grace     the time after a reload in which CMD does not run, because the service is starting
+ *     bake      the time after the grace in which CMD runs once a second, to judge a version
+ *     patient   a bake for as long as it ignores the failures before its first pass
+ *     shift     the turn of one version, while the two alternate because neither passes
  *
- *             the newest             the proven version passes          the newest fails after
- *             version fails          a bake, or fails its shift         the proven one has passed
- *        none ────────────► failed ──────────────────────────► again ─────────────────► refused
- *                             ▲                                  │
- *                             └──────────────────────────────────┘
- *                              the newest fails after the proven one has failed
+ * A bake follows each change but a live one. Three failures fail it, in a row or not, and so does a
+ * failure of its last run.
  *
- * A version that passes a bake stays. Without a proven version there are no shifts: the newest
- * bakes until it passes. A trial has one attempt, and gets no verdict. A canary that has passed its
- * bake still fails if it becomes unhealthy before the trial ends.
+ * One failure may be a coincidence, so it takes two to refuse a version. The state of that decision
+ * is `suspect.verdict` of saved_state.h:
+ *
+ *     verdict   files in place           event                                    next verdict
+ *     NONE      the newest, in its       it passes, and becomes the proven one    NONE
+ *               first attempt            it fails                                 FAILED
+ *     FAILED    the proven version,      it passes a whole bake; `shifts` = 0     AGAIN
+ *               in its shift             its shift ends without that; `shifts`++  AGAIN
+ *     AGAIN     the newest, in its       it passes, and becomes the proven one    NONE
+ *               second attempt or        it fails, and `shifts` is 0              REFUSED
+ *               in its shift             it fails, and `shifts` is above 0        FAILED
+ *     REFUSED   the proven version       another version comes, or SIGHUP         NONE
+ *
+ * Without a proven version there are no shifts: the newest stays in place, and bakes until it
+ * passes. A trial has one attempt, and gets no verdict. A canary that has passed its bake still
+ * fails if it becomes unhealthy before the trial ends.
+ *
+ * The invariants, of which tests/unit/deliver/machine/world_invariants.c checks the first two:
+ *
+ *   - Only a version that the service has loaded, and that CMD has passed with, becomes proven.
+ *   - A machine that is well loads a bad version at most twice.
+ *   - A version is refused only if the proven one has passed a whole bake between two of its
+ *     failures. So an outage that fails both versions refuses neither.
+ *   - CMD never runs during a grace.
  *
  * A reload that cannot be started sends the machine back, but never refuses a version, because the
  * service has not seen it. If CMD cannot be started, that counts as any other failure, because the
@@ -52,8 +71,7 @@
  *
  * Between bakes, a watching machine runs CMD at each heartbeat. Three failures in a row of the
  * same version make it unhealthy, during a bake too, and one pass ends that. After a failure, CMD
- * runs once a second. Once the machine is unhealthy, that pause doubles up to the heartbeat. CMD
- * never runs during a grace. */
+ * runs once a second. Once the machine is unhealthy, that pause doubles up to the heartbeat. */
 #pragma once
 
 #include "deliver/machine/saved_state.h"
