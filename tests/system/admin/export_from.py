@@ -26,9 +26,10 @@ def test_it_prints_the_same_as_the_server(m):
     saved, copy = str(back_up(m)), m.dir + "/copy"
     copse("backup", "--data-dir", m.data, "--backup-dir", copy)
     for words in ["--hidden=false"], ["--hidden"], ["--hidden=false", "app/"], ["/app/blob", "/app-2"], ["/", "/_top", "/app/only/_hidden"]:
-        wanted = m.ctl("export", *words)
+        status = 0 if "/app/blob" in words else 4  # the others leave out the name that is not UTF-8
+        wanted = m.ctl("export", *words, status=status)
         for source in saved, copy, m.data:
-            done = copse("export", "--from", source, *words)
+            done = copse("export", "--from", source, *words, status=status)
             assert (done.stdout, done.stderr) == (wanted.stdout, wanted.stderr), (source, words)
     assert "is a hidden key" in m.ctl("export", "--from", saved, status=1).stderr
 
