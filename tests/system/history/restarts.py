@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: quick address thread
 """The changes of the last hour outlast a restart. The log brings back the newest, and a clean stop saves the rest in a file."""
+import os
 import pathlib
 import re
 import shutil
@@ -120,8 +121,9 @@ def test_a_bad_file_is_reported_and_ignored():
 
     damages = [(lambda path: path.write_bytes(path.read_bytes().replace(b'"80"', b'"81"')), "damaged"),
                (lambda path: path.write_bytes(path.read_bytes()[:-1]), "damaged"),
-               (lambda path: path.write_bytes(b""), "damaged"),
-               (grow, "do not fit into memory")]
+               (lambda path: path.write_bytes(b""), "damaged")]
+    if os.environ.get("COPSE_SANITIZE", "no") == "no":  # under a sanitizer, a member does not limit its resident memory
+        damages.append((grow, "do not fit into memory"))
     with Member(*SNAPSHOTS, "--max-memory", "1G") as m:
         for damage, reason in damages:
             good = slip(m)
