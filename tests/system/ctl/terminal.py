@@ -152,6 +152,24 @@ def test_a_value_may_follow_a_password_that_the_server_checks(m):
         assert person.ended() == 0 and "standard input" not in person.screen and m.get("/k") == "one\ntwo"
 
 
+def test_a_program_never_loses_its_first_line_to_the_password(m):
+    m.file("input").write_text("one\ntwo\n")
+    m.file("blank").write_text("\ntwo\n")
+    m.put("/env/A", "1")
+    starts = "lock --wait 0 /job", "run /env", "run --watch /env"
+    for start in starts:
+        for name in "input", "blank":
+            with m.script("copse -u root %s -- touch ran <%s" % (start, name)) as person:
+                assert person.ended() == 1 and "would both come from standard input" in person.screen and not m.file("ran").exists()
+        for line in "copse -u root %s -- cat </dev/null", ": | copse -u root %s -- cat", "echo pw | copse -u root --password-file /dev/stdin %s -- cat":
+            with m.script(line % start) as person:
+                assert person.ended() == 0
+    m.secure()
+    for start in starts:
+        with m.script("{ echo %s; cat input; } | copse -u root %s -- cmp input" % (PASSWORD, start)) as person:
+            assert person.ended() == 0
+
+
 def test_ctrl_c_at_the_prompt_stops_the_script(m):
     m.secure()
     for shell in SHELLS:
