@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A restore raises the index of its backup by a random amount between one and two of these. */
+/* A restore and --force-new-cluster raise the index by one to two of these, at random. */
 #define INDEX_GAP UINT64_C(100000000)
 /* Two restores of one backup are further apart than this in 998 of 1000 cases. */
 #define INDEX_JUMP_MIN (INDEX_GAP / 1000)

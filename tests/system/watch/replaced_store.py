@@ -83,6 +83,27 @@ def test_curl_notices_a_second_restore():
         assert wait_from(m, seen + 1).json["errorCode"] == 401
 
 
+def test_curl_notices_that_another_member_was_forced_alone():
+    with Cluster(2) as group:
+        group.start()
+        first, second = group.all
+        first.insist("/k", "old")
+        for m in group.all:
+            m.has("/k", "old")
+        for m in group.all:
+            m.kill()
+        first.launch(group.initial(), "--force-new-cluster", *group.flags)
+        first.insist("/k", "lost")
+        seen = first.index()
+        first.kill()
+        second.launch(group.initial(), "--force-new-cluster", *group.flags)
+        second.insist("/k", "new")
+        for _ in range(10):
+            second.put("/other")
+        assert actions(second, seen) == ["reset", "get", "sync"]
+        assert wait_from(second, seen + 1).json["errorCode"] == 401
+
+
 def test_an_index_of_another_founding_is_refused():
     with Member() as m, Proxy(of=[m]) as proxy:
         seen, old_id = m.put("/k", "lost"), founding_id(m)
