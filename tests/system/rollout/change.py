@@ -281,6 +281,20 @@ def test_a_wait_ends_if_the_servers_get_other_data():
                     assert kind != "restart" or waiting.returncode == 0
 
 
+def test_a_change_that_a_restore_has_lost_is_not_confirmed():
+    for has_rule in False, True:
+        with Member() as m, Site(m) as site:
+            if has_rule:
+                m.ctl("history", "--keep", "1h", "/web")
+            c = Change(site)
+            m.ctl("backup", m.dir + "/backup")
+            lost = m.put("/web/port", "82")
+            replace_store(m, m.dir + "/backup")
+            c.judge(0, c.fresh_report())
+            assert "restored" in site.ctl("rollout", "--change", str(lost), status=5).stderr
+            assert "no machine reads" in site.ctl("rollout", "--change", str(m.put("/unread"))).stderr
+
+
 def test_index_must_be_that_of_a_change():
     with a_change() as c:
         assert "index that push" in c.site.ctl("rollout", "--change", "0", status=1).stderr
