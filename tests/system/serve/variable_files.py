@@ -13,14 +13,14 @@ from lib.lan import CHECK_SETTINGS
 from lib.positions import with_odd_one
 
 
-def check(*texts, **variables):
+def check(*texts, options=(), **variables):
     """Checks a file for each of TEXTS, of which systemd has made these VARIABLES. None is a missing file. Returns the error."""
     with tempfile.TemporaryDirectory() as top:
         names = ["%d.conf" % n for n in range(len(texts))]
         for name, text in zip(names, texts):
             if text is not None:
                 pathlib.Path(top, name).write_bytes(text)
-        done = subprocess.run([CHECK_SETTINGS, *names], cwd=top, check=False, capture_output=True, text=True,
+        done = subprocess.run([CHECK_SETTINGS, *options, *names], cwd=top, check=False, capture_output=True, text=True,
                               env={"PATH": os.environ["PATH"], **variables})
     assert done.returncode == bool(done.stderr)
     return done.stderr
@@ -30,16 +30,27 @@ def test_each_unit_checks_all_its_files_before_it_starts():
     units = [path.read_text(encoding="utf-8") for path in CHECK_SETTINGS.parent.glob("*.service.in")]
     assert units
     for unit in units:
-        checked = re.search(r"^ExecStartPre=\+?@pkglibexecdir@/copse-check-settings (.*)", unit, re.M)[1]
-        assert checked.split() == re.findall(r"^EnvironmentFile=-?(.*)", unit, re.M)
+        checked = re.search(r"^ExecStartPre=\+?@pkglibexecdir@/copse-check-settings (--server )?(.*)", unit, re.M)
+        assert bool(checked[1]) == ("/copse serve" in unit)
+        assert checked[2].split() == re.findall(r"^EnvironmentFile=-?(.*)", unit, re.M)
 
 
 def test_a_setting_that_has_not_arrived_is_named():
-    for name in "COPSE_ENDPOINTS", "ETCD_NAME", "DIRECTORY":
+    for name, options in ("COPSE_ENDPOINTS", []), ("ETCDCTL_PEERS", []), ("DIRECTORY", []), ("COPSE_NAME", ["--server"]), ("ETCD_NAME", ["--server"]):
         line = name + "=a\n"
-        for text in (line + "X=\xe9\n").encode("latin-1"), line.encode("utf-16"), line.encode("utf-8-sig"), b"export " + line.encode():
-            assert "has not read %s from 0.conf" % name in check(text)
-        assert not check(line.encode(), **{name: "a"})
+        texts = [(line + "X=\xe9\n").encode("latin-1"), line.encode("utf-16"), line.encode("utf-16-le"), line.encode("utf-8-sig")]
+        for text in texts + [(before + line).encode() for before in ("export ", 'X="a\\"\n', 'X="open\n', "X='open\r\n", "X=a\\\n", "# a\\\n")]:
+            assert "has not read %s from 0.conf" % name in check(text, options=options)
+        assert not check(line.encode(), options=options, **{name: "a"})
+
+
+def test_a_drop_in_may_unset_a_name_or_replace_the_file():
+    assert not check("# caf\xe9's server\nCOPSE_NAME=\"a\"\r\nexport OTHER=1\nCOPSE_JOIN='b'\n".encode(), options=["--server"])
+
+
+def test_an_ignored_line_for_another_program_stops_nothing():
+    assert not check(b"export ETCDCTL_API=2\n", options=["--server"])
+    assert not check(b"export ETCD_NAME=a\n")
 
 
 def test_a_default_of_the_unit_hides_no_lost_file():
