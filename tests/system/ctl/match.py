@@ -25,7 +25,7 @@ def gone(m):
 
 
 def test_one_step_removes_up_to_4096_matches(m):
-    m.ctl("mset", *(word for n in range(4096) for word in ("/d/k%d" % n, "1")))
+    assert m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/d/k%d" % n, "value": "1"} for n in range(4096)]}).status == 200
     m.ctl("set", "/d/one-more", "1")
     for options in [], ["--dry-run"]:
         assert "narrow the pattern" in m.ctl("rm", *options, "--match", "*", "/d", status=1).stderr
