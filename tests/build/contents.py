@@ -14,7 +14,7 @@ TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 def test_every_page_is_listed():
     pages = {page.name for page in TOP.glob("doc/*.md")}
     assert len(pages) > 10
-    listed = set(re.findall(r"\]\(doc/([\w-]+\.md)\)", (TOP / "README.md").read_text(encoding="utf-8")))
+    listed = set(re.findall(r"\]\(doc/([\w.-]+\.md)\)", (TOP / "README.md").read_text(encoding="utf-8")))
     assert pages <= listed, "add a row to README.md for " + ", ".join(sorted(pages - listed))
 
 
