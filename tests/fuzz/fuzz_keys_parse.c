@@ -62,7 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     rq.body = rest;
 
     struct keys_request k;
-    enum v2_code code = keys_parse(&rq, SPAN("/a/"), query, &k);
+    enum v2_code code = keys_parse(&(struct policy){0}, &rq, SPAN("/a/"), query, &k);
     CP_ASSERT(code == k.code);
     if (code == V2_OK) {
         CP_ASSERT(k.cause.len == 0);

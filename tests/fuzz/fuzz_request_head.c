@@ -68,7 +68,7 @@ static void check_other_spelling(struct httpd_head head, const struct request_he
     buf_span(&target, span_from(head.target, httpd_path(head.target).len));
     head.method = buf_as_span(&first->method);
     head.target = buf_as_span(&target);
-    request_head_copy(&second, &head, NULL);
+    request_head_copy(&second, &head, NULL, &(struct policy){0});
     CP_ASSERT(span_eq(buf_as_span(&second.path), buf_as_span(&first->path)));
     CP_ASSERT(second.is_read == first->is_read && second.is_watch == first->is_watch);
     request_head_fini(&second);
@@ -84,7 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 
     if (!read_head(span_make(bytes, n), &head))
         return 0;
-    request_head_copy(&copy, &head, (const struct sockaddr *)&client);
+    request_head_copy(&copy, &head, (const struct sockaddr *)&client, &(struct policy){0});
     CP_ASSERT(span_eq(buf_as_span(&copy.target), head.target));
     CP_ASSERT(span_eq(buf_as_span(&copy.method), head.method) ||
               (span_eq(head.method, SPAN("OPTIONS")) && request_head_has_path(&copy, "/readyz")));

@@ -2,7 +2,6 @@
 
 #include "api/common/reply.h"
 #include "base/mem.h"
-#include "base/voice.h"
 #include "data/store/edit.h"
 #include "data/store/history/past.h"
 
@@ -51,7 +50,7 @@ bool history_limit_refuses(const struct api_call *call, const struct txn_op *ops
     bool is_recursive = false;
     for (unsigned i = 0; i < n; i++)
         is_recursive |= ops[i].op.verb == OP_DELETE && (ops[i].op.flags & OP_RECURSIVE) != 0;
-    if (!is_recursive || voice_get() == VOICE_ETCD)
+    if (!is_recursive || call->api->policy.deletes_beyond_history)
         return false;
     const struct past *past = version_past(view_version(call->view));
     if (past == NULL)

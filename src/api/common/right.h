@@ -21,7 +21,7 @@ struct right {
     struct buf text; /* key, user, and the hash of the proven password */
     uint32_t key_bytes, user_bytes;
     enum right_claim claim;
-    bool recursive, as_etcd;
+    bool recursive, guest_needs_no_star;
     bool hears_value; /* at the key without its final slash, which needs its own permission */
 };
 

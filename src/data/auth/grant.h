@@ -1,7 +1,7 @@
 /* grant: whether a caller may do something. The only place where that is decided; what nobody has
  * allowed is refused. Decides as etcd 3.4 does, except that the patterns for a directory and for
  * all in it add up to a recursive read, and that a guest needs a star as users do, unless the
- * server runs under the name etcd. */
+ * request has guest_needs_no_star. */
 #pragma once
 
 #include "data/store/account.h"
@@ -19,7 +19,8 @@ struct grant_ask {
     enum grant_need need;
     struct span key; /* READ, WRITE: as the request names it; the root without slash is empty */
     bool recursive;  /* needs a pattern with a star */
-    bool as_etcd;    /* it asks for no more than recursive=true gives in etcd */
+    /* The policy has this field, and the request asks for no more than etcd's recursive=true. */
+    bool guest_needs_no_star;
 };
 
 enum caller_kind {
@@ -34,7 +35,8 @@ struct caller {
 };
 
 bool grant_allows(const struct accounts *a, const struct caller *c, const struct grant_ask *ask);
-/* Whether everybody may read or write every key although auth is on. */
-bool grant_guest_is_root(const struct accounts *a);
+/* Whether everybody may read or write every key although auth is on. NEEDS_NO_STAR is the
+ * policy's guest_needs_no_star. */
+bool grant_guest_is_root(const struct accounts *a, bool needs_no_star);
 /* Whether authentication is enabled, and yet a request without a password may write every key. */
 bool grant_guest_writes_all(const struct accounts *a);

@@ -13,6 +13,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/proto/policy.h"
 #include "net/call/trust.h"
 #include "net/tls/tls.h"
 
@@ -25,6 +26,7 @@ struct proxy_conf {
     const struct span *named_urls; /* as in member_list.h; needed until proxy_start returns */
     unsigned n_named_urls;
     bool readonly;
+    struct policy policy;
     const char *host_names;                 /* as in server/clients/host.h */
     struct peer_trust to_peers, to_clients; /* for calls to peer URLs, and to client URLs */
     const int *listen_fds;

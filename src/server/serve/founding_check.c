@@ -2,7 +2,6 @@
 
 #include "base/file.h"
 #include "base/mem.h"
-#include "base/voice.h"
 #include "server/serve/auth_note.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
@@ -65,7 +64,7 @@ static int check_no_data_beside(const struct options *o, bool is_alone, struct e
         err_add(e, ". Then start with that --data-dir, or give a new one for an empty store");
         return e->code = ERR_USAGE;
     }
-    if (is_alone && voice_get() == VOICE_PLAIN)
+    if (is_alone && !o->policy.starts_beside_other_data)
         rv = diskio_system.list(NULL, ".", refuse_unused_data, &(struct search){o->data_dir, e});
     return rv == ERR_USAGE ? rv : 0;
 }
@@ -73,7 +72,7 @@ static int check_no_data_beside(const struct options *o, bool is_alone, struct e
 int founding_check_earlier_data(const struct options *o, bool is_alone, struct err *e)
 {
     /* For etcd, a directory without a log is a new one. */
-    if (datadir_type(o->data_dir, "member/lineage") > 0 && voice_get() == VOICE_PLAIN)
+    if (datadir_type(o->data_dir, "member/lineage") > 0 && !o->policy.starts_after_lost_log)
         return err_set(e, ERR_USAGE,
                        "a server has run in %s, but its write-ahead log is gone. Check --wal-dir, "
                        "and see Damaged files in repair.md. To start without the earlier keys and "

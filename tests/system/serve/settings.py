@@ -167,6 +167,23 @@ def test_a_start_beside_data_of_etcd_needs_a_data_dir_and_says_so():
                 assert s.log().count("datadir.etcd_beside etcd=%s/default.etcd" % top) == told, s.log()
 
 
+def test_print_config_shows_the_policy_of_each_name_and_can_be_read_back():
+    with tempfile.TemporaryDirectory() as top:
+        def printed(command, *flags):
+            done = forks.run([os.environ["COPSE"], command, *flags, "--print-config"], cwd=top)
+            assert done.returncode == 0, done
+            return done.stdout
+
+        texts = {command: printed(command, "--name", "m1") for command in ("serve", "etcd")}
+        for command, value in ("serve", "false"), ("etcd", "true"):
+            policy = dict(re.findall(r"^# (\w+) = (\w+)$", texts[command], re.M))
+            assert "checks_only_named_path" in policy and set(policy.values()) == {value}, policy
+            for text in texts.values():  # a file does not carry the policy of the name that has printed it
+                with open(os.path.join(top, "printed.yaml"), "w") as file:
+                    file.write(text)
+                assert printed(command, "--config-file", "printed.yaml") == texts[command]
+
+
 def test_only_a_misspelt_variable_that_would_leave_the_server_open_stops_it():
     for name, meant in (("COPSE_AUTH_ROOTHASH", "COPSE_AUTH_ROOT_HASH"), ("COPSE_auth_root_hash", "COPSE_AUTH_ROOT_HASH"),
                         ("COPSE_CLIENT_CERTS_AUTH", "COPSE_CLIENT_CERT_AUTH"), ("COPSE_PEER_TRUST_CA_FILE", "COPSE_PEER_TRUSTED_CA_FILE"),

@@ -3,7 +3,6 @@
 #include "rig.h"
 
 #include "base/proto/index_gap.h"
-#include "base/voice.h"
 #include "data/auth/grant.h"
 #include "data/codec/txn.h"
 #include "data/store/history/past_keep.h"
@@ -21,7 +20,6 @@ static void teardown(void)
 {
     buf_fini(&response);
     rollback_steps_free(api.rollback_steps);
-    voice_set(VOICE_PLAIN);
     api_teardown();
 }
 
@@ -322,13 +320,13 @@ TEST(a_watch_needs_each_permission_that_it_uses)
     ck_assert(watch_goes_on("/db/*", "/db/*"));
     ck_assert(!watch_goes_on("/db /db/*", "/db"));
     ck_assert(!watch_goes_on("/db /db/*", "/db/*"));
-    voice_set(VOICE_ETCD);
+    api.policy.checks_only_named_path = true;
     ck_assert(watch_goes_on("/db /db/*", "/db/*"));
 }
 
 TEST(under_the_name_etcd_a_guest_gets_no_more_than_from_etcd)
 {
-    voice_set(VOICE_ETCD);
+    api.policy = (struct policy){.checks_only_named_path = true, .guest_needs_no_star = true};
     put("/app/_token", 1);
     allow("/app", "");
     ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/app?recursive=true", ""), 200);
@@ -359,10 +357,10 @@ TEST(a_guest_is_root_who_may_read_or_write_all)
     static const char *const patterns[] = {"/app/*", "/*"};
     for (int i = 0; i < 4; i++) {
         allow(patterns[i / 2], patterns[i % 2]);
-        ck_assert_int_eq(grant_guest_is_root(store_accounts(engine.store)), i > 0);
+        ck_assert_int_eq(grant_guest_is_root(store_accounts(engine.store), false), i > 0);
     }
     change_accounts((struct account_op){.verb = ACCOUNT_DISABLE});
-    ck_assert(!grant_guest_is_root(store_accounts(engine.store)));
+    ck_assert(!grant_guest_is_root(store_accounts(engine.store), false));
 }
 
 static int watch_from(uint64_t index)
@@ -379,7 +377,7 @@ TEST(after_a_restore_no_watch_may_be_ahead)
     ck_assert_int_eq(watch_from(index + 2), 400);
     engine.shared = true;
     ck_assert_int_eq(watch_from(index + 2), WAITS);
-    voice_set(VOICE_ETCD);
+    api.policy.awaits_any_index = true;
     ck_assert_int_eq(watch_from(index + 2), WATCHES);
 }
 

@@ -9,6 +9,9 @@
 
 TEST_DEFAULTS(.setup = use_etcd_voice, .teardown = use_plain_voice);
 
+static const struct policy like_etcd = {
+    .ignores_unknown_mode = true, .ignores_delete_body = true, .has_no_raw_trees = true};
+
 struct row {
     enum v2_method method;
     const char *query, *body;
@@ -198,7 +201,7 @@ TEST(refuses, .times = CP_COUNT(refusals))
     struct keys_request k;
     char what[200];
     snprintf(what, sizeof what, "row %d ?%s %s", _i, r->query, r->body);
-    enum v2_code code = keys_parse(&rq, SPAN("/a"), span_of(r->query), &k);
+    enum v2_code code = keys_parse(&like_etcd, &rq, SPAN("/a"), span_of(r->query), &k);
     ck_assert_msg(code == r->code, "%s: code %d", what, code);
     ck_assert_int_eq(k.code, code);
     same_text(what, buf_as_span(&k.cause), r->text);
@@ -213,8 +216,8 @@ TEST(means, .times = CP_COUNT(meanings))
     struct buf text = {0};
     char what[200];
     snprintf(what, sizeof what, "row %d ?%s %s", _i, r->query, r->body);
-    ck_assert_msg(keys_parse(&rq, SPAN("/a"), span_of(r->query), &k) == V2_OK, "%s: %s", what,
-                  buf_cstr(&k.cause));
+    ck_assert_msg(keys_parse(&like_etcd, &rq, SPAN("/a"), span_of(r->query), &k) == V2_OK, "%s: %s",
+                  what, buf_cstr(&k.cause));
     describe(&text, &k);
     same_text(what, buf_as_span(&text), r->text);
     buf_fini(&text);
@@ -230,7 +233,7 @@ TEST(takes_every_bool)
         snprintf(query, sizeof query, "recursive=%s", i < 6 ? yes[i] : no[i - 6]);
         struct api_request rq = {.method = V2_M_GET};
         struct keys_request k;
-        ck_assert_int_eq(keys_parse(&rq, SPAN("/a"), span_of(query), &k), V2_OK);
+        ck_assert_int_eq(keys_parse(&like_etcd, &rq, SPAN("/a"), span_of(query), &k), V2_OK);
         ck_assert(k.recursive == (i < 6));
         keys_request_fini(&k);
     }
@@ -243,7 +246,7 @@ TEST(cuts_the_slash)
     for (size_t i = 0; i < CP_COUNT(paths); i++) {
         struct api_request rq = {.method = V2_M_DELETE};
         struct keys_request k;
-        ck_assert_int_eq(keys_parse(&rq, span_of(paths[i][0]), SPAN(""), &k), V2_OK);
+        ck_assert_int_eq(keys_parse(&like_etcd, &rq, span_of(paths[i][0]), SPAN(""), &k), V2_OK);
         same_text(paths[i][0], k.path, paths[i][1]);
         same_text(paths[i][0], k.op.path, paths[i][1]);
         keys_request_fini(&k);
@@ -275,7 +278,7 @@ TEST(reads_the_body_of_forms_only, .times = CP_COUNT(bodies))
         rq.content_type = span_of(bodies[_i].type);
     struct keys_request k;
     struct buf text = {0};
-    enum v2_code code = keys_parse(&rq, SPAN("/a"), SPAN(""), &k);
+    enum v2_code code = keys_parse(&like_etcd, &rq, SPAN("/a"), SPAN(""), &k);
     ck_assert_int_eq(code, bodies[_i].wrong != NULL ? V2_INVALID_FORM : V2_OK);
     if (code == V2_OK)
         describe(&text, &k);
@@ -298,7 +301,7 @@ TEST(pairs_have_an_end)
         struct api_request rq = {
             .method = V2_M_PUT, .content_type = SPAN(FORM_TYPE), .body = buf_as_span(&body)};
         struct keys_request k;
-        enum v2_code code = keys_parse(&rq, SPAN("/a"), SPAN("ttl=5"), &k);
+        enum v2_code code = keys_parse(&like_etcd, &rq, SPAN("/a"), SPAN("ttl=5"), &k);
         if (over == 0) {
             ck_assert_int_eq(code, V2_OK);
             same_text("value", k.op.value, "2");

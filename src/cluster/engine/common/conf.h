@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/memory/memory_budget.h"
+#include "base/proto/policy.h"
 #include "cluster/membership/initial_cluster.h"
 #include "storage/disk/datadir.h"
 #include "storage/disk/diskio.h"
@@ -51,6 +52,7 @@ struct engine_conf {
     size_t history_events, history_bytes; /* bytes 0: no bound */
     struct memory_budget *memory;         /* NULL: no limit, and no reports to other members */
     const char *version;                  /* of the program, for those reports */
+    struct policy policy;
     const struct clock *clock;
     const struct diskio *io;
     /* Engine thread, once a turn, after all done() and watch callbacks of the turn: pass on what

@@ -236,7 +236,7 @@ static void read_row(const struct row *row)
     for (; row->args[argc - 1] != NULL; argc++)
         argv[argc] = (char *)row->args[argc - 1];
     options_fini(&o);
-    int rv = options_read(&o, argc, argv, &e);
+    int rv = options_read(&o, "copse", argc, argv, &e);
     if (row->error == NULL)
         ck_assert_msg(rv == 0, "%s: refused: %s", row->name, e.text);
     else

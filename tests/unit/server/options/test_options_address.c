@@ -67,7 +67,7 @@ static void read_words(struct options *o, const char *const *words)
     argv[argc++] = mem_strdup("copse");
     for (const char *const *word = words; *word != NULL; word++)
         argv[argc++] = mem_strdup(*word);
-    ck_assert_msg(options_read(o, argc, argv, &e) == 0, "%s", e.text);
+    ck_assert_msg(options_read(o, "copse", argc, argv, &e) == 0, "%s", e.text);
     while (argc > 0)
         mem_free(argv[--argc]);
 }
