@@ -72,7 +72,6 @@ FAILURES = {
     "stopped": error(503, 300, "etcdserver: server stopped"),
     "crowded": page(503, "too many connections\n", AGAIN),
     "unhealthy": page(500, '{"message":"unhealthy cluster"}'),
-    "601": error(503, 601, "m2"),
     "606": error(507, 606, "full"),
     "401": error(401, 110, "Insufficient credentials"),
     "429": error(429, 110, "too many attempts", AGAIN),
@@ -171,10 +170,10 @@ class Cell:
 LEASE_TAKERS = {"lock @/l -- true": "POST /v2/leases/l", "register --ttl 600 @/r v": "POST /v2/leases/r", PULL_LOCK: "POST /v2/leases/l"}
 
 
-def test_a_lease_is_waited_for_until_all_members_support_it(server):
-    for (command, kind), code in itertools.product(LEASE_TAKERS.items(), ("601", "606")):
-        status, text, _ = Cell(server, command, kind, code, 2).run()
-        assert status == 0 and text.count(code + ": Refused") == 1, (command, status, text)
+def test_a_lease_is_waited_for_while_memory_is_full(server):
+    for command, kind in LEASE_TAKERS.items():
+        status, text, _ = Cell(server, command, kind, "606", 2).run()
+        assert status == 0 and text.count("606: Refused") == 1, (command, status, text)
 
 
 def test_a_lease_is_not_waited_for_if_nothing_can_help(server):

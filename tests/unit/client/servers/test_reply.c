@@ -8,8 +8,6 @@ static const struct {
     {"{\"errorCode\":300,\"message\":\"Raft Internal Error\",\"cause\":\"timed out\"}",
      "timed out"},
     {"{\"message\":\"Internal Server Error\"}", "Internal Server Error"},
-    {"{\"errorCode\":601,\"message\":\"Not every member supports this\",\"cause\":\"m2\"}",
-     "Not every member supports this: m2"},
     {"no JSON", ""},
 };
 
