@@ -132,3 +132,19 @@ TEST(large_only_if_the_small_form_cannot_hold_it)
     }
     txn_fini(&t);
 }
+
+TEST(the_large_form_may_hold_a_small_transaction)
+{
+    /* No condition, one operation in `then`: a get of /a. */
+    struct span large = SPAN("\0\1\0\0\0\0"
+                             "\0\0\0\0\0\0\0\0\0\0\0\0"
+                             "\2\0\0\0\0\0\0\0\0\0\0\0/a");
+    char *bytes = mem_dup(large.ptr, large.len);
+    struct txn got;
+    bytes[6] = OP_GET;
+    ck_assert(txn_unpack(COMMAND_LARGE_TXN, span_make(bytes, large.len), &got));
+    ck_assert_uint_eq(got.then.n, 1);
+    ck_assert_span_eq(got.then.op[0].op.path, SPAN("/a"), "path");
+    txn_fini(&got);
+    mem_free(bytes);
+}
