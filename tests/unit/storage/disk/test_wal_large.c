@@ -75,8 +75,8 @@ TEST(full_behind_a_short_segment)
     rig_fini(&r);
 }
 
-/* Version 1.0.0 made its second to sixth segments longer. Such a segment is used to its end, so an
- * upgrade needs no more disk space. */
+/* A stored segment may be longer than a new one would be. It is used to its end, so an upgrade
+ * needs no more disk space. */
 TEST(a_segment_keeps_the_size_in_its_head)
 {
     struct rig r;
