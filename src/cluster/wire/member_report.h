@@ -3,11 +3,9 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <string.h>
 
 #define REPORT_UNKNOWN       UINT64_MAX
 #define REPORT_VERSION_BYTES 30
-#define OLDEST_PEER          "2.0.0" /* the oldest version that may run beside this one */
 
 /* Why a member that runs cannot do its part. */
 enum member_trouble {
@@ -38,8 +36,3 @@ struct memory_shortage {
     uint64_t data_bytes, data_limit_bytes;
     uint64_t needed_bytes; /* by the write */
 };
-
-static inline bool member_report_is_too_old(const struct member_report *report)
-{
-    return strverscmp(report->version, OLDEST_PEER) < 0;
-}
