@@ -237,7 +237,7 @@ def test_every_index_of_a_transaction_belongs_to_the_change():
             untouched = dict(c.fresh_report(key="/web/untouched"), state="failed", error="no", fails_since=c.index)
             c.fresh_report()
             c.judge(6, dict(first, fails_since=c.index))
-            c.judge(6 if has_history else 5, first)  # as 1.0.0 reports
+            c.judge(6 if has_history else 5, first)  # a stored report may lack fails_since
             c.judge(5 if has_history else 6, untouched)
             c.judge(5, dict(untouched, fails_since=0))
 
