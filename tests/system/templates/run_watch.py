@@ -15,9 +15,11 @@ from lib.member import Member, environment
 from lib.probes import needs_process_ids
 from system.ctl.helpers.typist import CTRL_C, CTRL_Z, Typist
 
+# A child of sh misses a signal that comes before its exec, and run waits for all children. So none of them may live long.
+IDLE = "while :; do sleep 0.1 & wait; done"
 # Says what it starts with, and which signals it gets.
 SERVICE = """trap 'echo "[hup]"' HUP; trap 'echo "[term]"; exit 7' TERM
-echo "[start $A]"; while :; do sleep 1000 & wait; done"""
+echo "[start $A]"; """ + IDLE
 KEEPS_RUNNING = "keeps running with its present variables"
 
 
@@ -108,7 +110,7 @@ def test_a_program_that_ignores_sigterm_is_killed_with_its_children():
 
 def test_sigterm_during_a_restart_starts_no_program():
     script = """trap 'trap "" TERM; echo "[term]"; until [ -e go ]; do sleep 0.05; done; exit 7' TERM
-    echo "[start $A]"; sleep 1000 & wait"""
+    echo "[start $A]"; """ + IDLE
     with member() as m, watching(m, script, ["--command-timeout", "0"]) as client:
         client.says("[start 1]")
         m.put("/e/A", "2")
@@ -125,7 +127,7 @@ def test_a_slow_decrypt_hides_neither_an_end_nor_a_signal():
         with member() as m:
             os.mkfifo(os.path.join(m.dir, "gate"))
             m.put("/e/B.age", "quick")
-            with watching(m, 'trap "exit 7" TERM; echo "[$$]"; sleep 1000 & wait', ["--decrypt", decrypt]) as client:
+            with watching(m, 'trap "exit 7" TERM; echo "[$$]"; ' + IDLE, ["--decrypt", decrypt]) as client:
                 client.says("]")
                 m.put("/e/B.age", "slow")
                 with open(os.path.join(m.dir, "gate"), "w", encoding="ascii") as gate:
