@@ -63,7 +63,7 @@ static bool is_kept_listener(const struct install *in, const char *host, const c
            strcmp(host, old->advertise_peer.host[0]) != 0;
 }
 
-/* A wildcard serves all URLs with its port, also on a host without IPv6. The trial uses port 0,
+/* A wildcard serves all URLs with its port, also on a host without IPv6. The rehearsal uses port 0,
  * because the server or copse.socket may hold the real one. */
 static void list_absent_listeners(struct install *in, const struct url_list *urls,
                                   const char *purpose)

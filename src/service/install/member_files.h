@@ -5,7 +5,7 @@
 #include "service/install/replace.h"
 
 #define MEMBER_FILES_MAX 256 /* directories count too */
-/* For the unpacked input and its trial. It is in memory, and only root can enter it. */
+/* For the unpacked input and its rehearsal. It is in memory, and only root can enter it. */
 #define MEMBER_FILES_WORK_DIR HELPER_DIR "/install"
 
 struct member_file {

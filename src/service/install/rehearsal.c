@@ -10,8 +10,8 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-static const struct unit_trial trial = {.variables = MEMBER_FILES_WORK_DIR "/variables",
-                                        .settings_dir = MEMBER_FILES_WORK_DIR "/settings"};
+static const struct unit_rehearsal rehearsal = {.variables = MEMBER_FILES_WORK_DIR "/variables",
+                                                .settings_dir = MEMBER_FILES_WORK_DIR "/settings"};
 
 static int advise_by_hand(struct host *h)
 {
@@ -38,7 +38,7 @@ static int read_and_check(struct install *in)
     next->command = in->host->command;
     next->unit = in->host->unit;
 
-    int rv = host_try_settings(next, trial);
+    int rv = host_try_settings(next, rehearsal);
 
     if (rv == -EIO) /* the helper has not run */
         return advise_by_hand(next);
@@ -54,7 +54,7 @@ static int try_mounted(struct install *in)
     struct host *h = in->host;
 
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) != 0 ||
-        mount(trial.settings_dir, SETTINGS_DIR, NULL, MS_BIND, NULL) != 0) {
+        mount(rehearsal.settings_dir, SETTINGS_DIR, NULL, MS_BIND, NULL) != 0) {
         err_sys(&h->err, errno, "the new files cannot be checked, because a bind mount has failed");
         return advise_by_hand(h);
     }
@@ -77,10 +77,10 @@ int install_try(struct install *in)
     bool has_made_mount_point = rv == 0;
 
     if (rv == 0 || rv == -EEXIST)
-        rv = member_files_preview(&in->files, &h->user, trial.settings_dir, &h->err);
+        rv = member_files_preview(&in->files, &h->user, rehearsal.settings_dir, &h->err);
     if (rv == 0)
-        rv = durable_file_replace(AT_FDCWD, trial.variables, buf_as_span(&in->variables.text), 0600,
-                                  &h->err);
+        rv = durable_file_replace(AT_FDCWD, rehearsal.variables, buf_as_span(&in->variables.text),
+                                  0600, &h->err);
     if (rv == 0)
         rv = try_mounted(in);
     if (has_made_mount_point)
