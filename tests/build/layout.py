@@ -14,7 +14,6 @@ CODE = ".py", ".test", ".sh", ".c", ".h"
 # What a build in the source tree, Python or an editor leaves beside the tests.
 LEFTOVER = re.compile(r"(\.log|\.trs|\.pyc|\.swp|~)$")
 ENTRIES_MAX = 30
-MAY_BE_LONGER = {"ctl"}  # the tests of all client commands
 MAY_STAY = "ui/browser.py"  # a helper that scripts outside the repository import from this place
 
 
@@ -30,7 +29,7 @@ def too_long(paths):
         parts = path.split("/")
         for depth in range(1, len(parts)):
             entries["/".join(parts[:depth])].add(parts[depth])
-    return [directory for directory, names in entries.items() if len(names) > ENTRIES_MAX and directory not in MAY_BE_LONGER]
+    return [directory for directory, names in entries.items() if len(names) > ENTRIES_MAX]
 
 
 def all_paths():

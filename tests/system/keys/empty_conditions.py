@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: quick address
-"""A script has read a missing key, and compares with the empty value or the index 0 that it got. refusals.py has more false conditions."""
+"""A script has read a missing key, and compares with the empty value or the index 0 that it got. false_conditions.py has more false conditions."""
 import json
 import sys
 

@@ -18,7 +18,7 @@ TOP = pathlib.Path(os.environ["TOP_SRCDIR"])
 
 
 def test_a_write_works_after_a_kill():
-    steps = page.steps_of("```console\n%s```" % page.marked_block((TOP / "README.md").read_text(), "tests/system/ctl/three_members.py"))
+    steps = page.steps_of("```console\n%s```" % page.marked_block((TOP / "README.md").read_text(), "tests/system/doc/three_members.py"))
     ports = [free_port(2) for _ in range(3)]
     words = [TOP / "tools/dev-cluster", "--ports", ",".join(map(str, ports))]
     with tempfile.TemporaryDirectory() as home, Background(words, cwd=home, env=environment()) as cluster:
