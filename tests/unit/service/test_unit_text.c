@@ -1,11 +1,11 @@
 #include "service/unit_text.h"
 #include "test.h"
 
-static void copy_is(const char *unit, struct unit_trial trial, const char *want)
+static void copy_is(const char *unit, struct unit_rehearsal rehearsal, const char *want)
 {
     struct buf out = {0};
 
-    unit_text_copy(&out, span_of(unit), trial);
+    unit_text_copy(&out, span_of(unit), rehearsal);
     ck_assert_str_eq(buf_cstr(&out), want);
     buf_fini(&out);
 }
@@ -26,41 +26,41 @@ TEST(a_copy_has_only_the_service_sections)
 {
     copy_is("# /a\n[Unit]\nConflicts=etcd.service\n[Service]\nUser=a\n[Install]\nWantedBy=b\n"
             "# /b\n[Service]\nUser=b\nSockets=copse.socket\n",
-            UNIT_NO_TRIAL, "User=a\nUser=b\n");
+            UNIT_NO_REHEARSAL, "User=a\nUser=b\n");
 }
 
 TEST(a_drop_in_may_be_saved_in_any_way)
 {
     copy_is("\xef\xbb\xbf[Service]\r\n\r\n  User = a \r\n; note\r\nEnvironment=A=1\\\r\n"
             "# between\r\n[B]=2\r\nGroup=b\\\\\nUMask=7\\",
-            UNIT_NO_TRIAL, "User=a\nEnvironment=A=1 [B]=2\nGroup=b\\\\\nUMask=7\n");
+            UNIT_NO_REHEARSAL, "User=a\nEnvironment=A=1 [B]=2\nGroup=b\\\\\nUMask=7\n");
 }
 
 TEST(hooks_are_left_out)
 {
     copy_is("[Service]\nExecCondition=/a\nExecStartPre=/b \\\n c\nExecStart=/d\nExecStartPost=/e\n"
             "ExecReload=/f\nExecStop=/g\nExecStopPost=/h\nExecStartPre=\n",
-            UNIT_NO_TRIAL, "ExecStart=/d\nExecStartPre=\n");
+            UNIT_NO_REHEARSAL, "ExecStart=/d\nExecStartPre=\n");
 }
 
 TEST(specifiers_name_the_original_unit)
 {
-    copy_is("[Service]\nEnvironment=A=%n %N %p %%n %H 5%\n", UNIT_NO_TRIAL,
+    copy_is("[Service]\nEnvironment=A=%n %N %p %%n %H 5%\n", UNIT_NO_REHEARSAL,
             "Environment=A=copse.service copse copse %%n %H 5%\n");
 }
 
 TEST(a_trial_replaces_only_the_file_of_variables)
 {
     copy_is("[Service]\nEnvironmentFile=-/etc/default/copse\nEnvironmentFile=/etc/default/copse2\n",
-            (struct unit_trial){.variables = "/run/trial"},
-            "EnvironmentFile=/run/trial\nEnvironmentFile=/etc/default/copse2\n");
+            (struct unit_rehearsal){.variables = "/run/rehearsal"},
+            "EnvironmentFile=/run/rehearsal\nEnvironmentFile=/etc/default/copse2\n");
 }
 
 TEST(a_trial_reads_variables_from_its_directory_of_settings)
 {
     copy_is("[Service]\nEnvironmentFile=-/etc/copse/a\nEnvironmentFile=/etc/copse2/b\n"
             "EnvironmentFile=/etc/copse/%N\nEnvironmentFile=\n",
-            (struct unit_trial){.settings_dir = "/run/t"},
+            (struct unit_rehearsal){.settings_dir = "/run/t"},
             "EnvironmentFile=-/run/t/a\nEnvironmentFile=/etc/copse2/b\n"
             "EnvironmentFile=/run/t/copse\nEnvironmentFile=\n");
 }
