@@ -35,6 +35,27 @@ static bool read_service(const ns_msg *answer, const ns_rr *record, struct dns_s
                      s->host, sizeof(s->host)) >= 0;
 }
 
+/* ns_initparse refuses a whole response for damage after its answers, such as the padding or the
+ * wrong counts that some forwarders leave. So this cuts it there, and returns the new length. */
+static int keep_only_answers(unsigned char *bytes, int len)
+{
+    if (len < NS_HFIXEDSZ)
+        return len;
+
+    const unsigned char *body = bytes + NS_HFIXEDSZ, *end = bytes + len;
+    HEADER head;
+
+    memcpy(&head, bytes, NS_HFIXEDSZ);
+    head.nscount = head.arcount = 0;
+    memcpy(bytes, &head, NS_HFIXEDSZ);
+
+    int questions = ns_skiprr(body, end, ns_s_qd, ntohs(head.qdcount));
+    int answers =
+        questions < 0 ? -1 : ns_skiprr(body + questions, end, ns_s_an, ntohs(head.ancount));
+
+    return answers < 0 ? len : NS_HFIXEDSZ + questions + answers;
+}
+
 static int read_answer(const unsigned char *bytes, int len, struct dns_service **out, unsigned *n)
 {
     ns_msg answer;
@@ -64,7 +85,7 @@ int dns_services(const char *name, struct dns_service **out, unsigned *n)
     int bytes = res_search(name, ns_c_in, ns_t_srv, answer, sizeof(answer));
     if (bytes < 0)
         return h_errno == HOST_NOT_FOUND || h_errno == NO_DATA ? ERR_NOT_FOUND : ERR_NET;
-    int rv = read_answer(answer, bytes, out, n);
+    int rv = read_answer(answer, keep_only_answers(answer, bytes), out, n);
     if (rv != 0) {
         mem_free(*out);
         *out = NULL;

@@ -59,7 +59,8 @@ def packed(name):
 
 class NameServer(threading.Thread):
     """Every name but those of MISSING is at 127.0.0.1, or where ADDRESSES says; RECORDS: (port, target) of services. While it is
-    UNWELL it has no answer. It drops queries for the names of SILENT. ASKED lists the names of all queries."""
+    UNWELL it has no answer. It drops queries for the names of SILENT. ASKED lists the names of all queries.
+    A response that has services passes through DAMAGE."""
 
     def __init__(self):
         super().__init__(daemon=True)
@@ -70,6 +71,7 @@ class NameServer(threading.Thread):
         self.refused = set()
         self.silent = set()
         self.unwell = False
+        self.damage = lambda response: response
         self.socket = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
         self.socket.bind(("127.0.0.1", 53))
         self.start()
@@ -101,4 +103,5 @@ class NameServer(threading.Thread):
                 code, data = 5, []
             head = query[:2] + struct.pack("!HHHHH", 0x8580 | code, 1, len(data), 0, 0)
             answers = b"".join(b"\xc0\x0c" + struct.pack("!HHIH", kind, 1, 1, len(d)) + d for d in data)
-            self.socket.sendto(head + query[12:end] + answers, sender)
+            response = head + query[12:end] + answers
+            self.socket.sendto(self.damage(response) if kind == SRV and data else response, sender)

@@ -74,6 +74,21 @@ def test_a_typed_server_needs_its_own_certificate_beside_an_exported_domain(scra
                 assert "ETCDCTL" in os.environ or is_right, (name, typed, got)
 
 
+def test_damage_after_the_answers_is_ignored(_, names):
+    """Some forwarders pad a response, or drop its additional records and leave their count."""
+    with MockMember() as server:
+        names.records = {"_etcd-client._tcp.example.test": [(server.port, "m1.example.test")]}
+        intact = names.damage
+        try:
+            for damage, is_usable in ((lambda r: r + bytes(11), True), (lambda r: r[:10] + b"\0\1" + r[12:], True),
+                                      (lambda r: r[:-1], False), (lambda r: r[:6] + b"\0\2" + r[8:], False)):
+                names.damage = damage
+                got = run("--no-sync", "--discovery-srv", "example.test", "--insecure-discovery", "get", "/k")
+                assert got.stdout == "v\n" if is_usable else "malformed" in got.stderr or "cannot unmarshal" in got.stderr, got
+        finally:
+            names.damage = intact
+
+
 def test_advice_reaches_the_discovered_cluster(_, names):
     with Member("--host-whitelist", "*") as m, Shell() as shell:
         names.records = {"_etcd-client._tcp.example.test": [(m.port, "m1.example.test")]}
