@@ -28,6 +28,39 @@ def test_claims_are_neither_counted_nor_listed():
                 assert settle(page) is None and server.node(job) is None
 
 
+def add_deep_job(server):
+    """Its queue is /app/z/jobs. The page does not read that with /app, because it looks into only 20 directories."""
+    for number in range(20):
+        put(server, "/app/%d/key" % number, "a")
+    return server.ask("POST", "/v2/keys/app/z/jobs", "value=a").json["node"]["key"]
+
+
+def test_delete_warns_of_the_workers_of_a_queue_that_was_never_opened():
+    for worker in WORKERS:
+        with Member() as server:
+            job = add_deep_job(server)
+            with worker(server, "/app/z/jobs"), Tab(server, "#/app") as page:
+                page.click("button.danger")
+                says(page, "dialog", "This deletes 21 keys.")
+                says(page, "dialog", "A worker is running " + job)
+                page.type("app")
+                page.press("Enter")
+                assert settle(page) is None and server.node(job) is None
+                go(page, "/app")
+                page.wait_text("deleted /app/ (22 keys, counting hidden ones)")
+
+
+def test_a_queue_is_not_renamed_under_its_worker():
+    with Member() as server:
+        job = add_job(server)
+        with curl_worker_of(server, "/jobs"), Tab(server, "#/jobs") as page:
+            page.click("button.rename")
+            says(page, "dialog", "Rename /jobs")
+            page.type("tasks")
+            page.press("Enter")
+            assert settle(page) == "A worker is running %s. Wait until it has ended." % job and server.get(job) == "a"
+
+
 def test_an_undo_names_only_the_running_job_that_it_deletes():
     for worker in WORKERS:
         with Member() as server:

@@ -10,8 +10,9 @@ function verbOf(change) {
 	return change.prevNode ? 'change' : 'create';
 }
 
+/* The server counts all keys of a deleted directory, also the claims in a queue, which the page does not show. */
 export const summary = change => el('span.name', `${verbOf(change)}${change.time ? 'd' : ''} ${change.node.key}`, change.node.dir && '/',
-	change.count > 0 && ` (${count(change.count, 'key')})`);
+	change.count > 0 && ` (${count(change.count, 'key')}${change.count > 1 ? ', counting hidden ones' : ''})`);
 
 export const hasTtl = ({node, prevNode}) => Boolean(node.expiration || prevNode?.expiration);
 export const changesContent = change => isRemoval(change) || !change.prevNode || change.node.value !== change.prevNode.value ||

@@ -1,7 +1,7 @@
 /* Consent has its own button, and covers only what was shown. */
 import {ask, count, el, isSame, readValue} from './base.js';
-import {readDirectoryFacts} from './leases.js';
 import {readable} from './rights.js';
+import {readDirectoryFacts} from './whole_tree.js';
 
 /* Cancel has the focus, because the user may still be typing. */
 export function confirmed(question, verb, ...fields) {

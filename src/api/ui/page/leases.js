@@ -3,7 +3,7 @@
  * Listings and events show them as ordinary keys, so the page reads the list of leases whenever its tree has changed. */
 import {address, count, el, json, readValue, refreshedSection} from './base.js';
 import {masked} from './masks.js';
-import {isClaim, isWithin, jobOf, parentOf, readFacts, revision, top as tree} from './tree.js';
+import {isClaim, isWithin, jobOf, parentOf, revision, top as tree} from './tree.js';
 
 const HOLDERS_SHOWN = 5;
 const HOLDER_LENGTH = 200;
@@ -56,12 +56,6 @@ const heldKeys = top => [...new Set([...known.keys(), ...claims.keys()].map(jobO
 
 /* FACTS are those of a directory. The server counts the claims in it too, which the page does not show. */
 export const countKeys = facts => Math.max((facts.count ?? 0) - [...claims.values()].filter(claim => isWithin(claim.key, facts.key ?? '/')).length, 0);
-
-/* As readFacts, with a `count` that leaves out the claims of this moment. */
-export async function readDirectoryFacts(key, moreQuery) {
-	const [facts] = await Promise.all([readFacts(key, moreQuery), readLeasedKeys(key)]);
-	return facts && {...facts, count: countKeys(facts)};
-}
 
 /* A key gets or loses a lease only by a write, which changes the tree. After a failure, the next call tries again. */
 export async function refreshLeases() {
