@@ -215,7 +215,7 @@ def test_large_value_needs_an_option():
                  'echo ${ETCD_WATCH_VALUE+set} ${#ETCD_WATCH_VALUE}; [ $ETCD_WATCH_KEY != /d/c ]')
         done = m.ctl(*words, status=1)
         assert done.stdout == "set %d\n" % most and '"/d/b" is too large' in done.stderr and "--no-value" in done.stderr, done
-        assert m.ctl(words[0], "--no-value", *words[1:], status=1).stdout == "0\n0\n0\n"
+        assert m.ctl(words[0], "--no-value", *words[1:], status=1).stdout == "0\n0\n"  # the pass goes on at /d/b
         m.put("/d/a", "a%00b")
         assert '"/d/a" has a NUL' in m.ctl(*words, status=1).stderr
 
