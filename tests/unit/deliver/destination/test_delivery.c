@@ -185,7 +185,7 @@ TEST(edits_are_found)
         ck_assert_msg(delivery_inspect(&d) == cases[i].state, "%s", cases[i].command);
         ck_assert(would_change(&d, tree) == (cases[i].state != DELIVERY_INTACT));
     }
-    destination_close(&d.destination);
+    delivery_close(&d);
 }
 
 TEST(what_was_read_is_a_way_back)
@@ -214,5 +214,5 @@ TEST(what_was_read_is_a_way_back)
     sh("test ! -e dest");
     inputs_free(nothing);
     inputs_free(before);
-    destination_close(&d.destination);
+    delivery_close(&d);
 }
