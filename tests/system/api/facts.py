@@ -130,6 +130,17 @@ def test_stat_prints_four_fields(m):
     assert "Key not found" in m.ctl("stat", "/missing", status=4).stderr
 
 
+def test_only_stat_prints_facts(m):
+    """Scripts skip a fixed number of lines to reach the value of -o extended, and compare whole outputs of -o json."""
+    m.ctl("set", "--mode", "600", "/d/k", "v")
+    labels = [line.partition(":")[0] for line in m.ctl("-o", "extended", "get", "/d/k").stdout.splitlines()]
+    assert labels == ["Key", "Created-Index", "Modified-Index", "TTL", "Index", "", "v"]
+    assert not FACTS & json.loads(m.ctl("-o", "json", "get", "/d/k").stdout)["node"].keys()
+    assert not FACTS & json.loads(m.ctl("-o", "json", "ls", "/d").stdout)["node"]["nodes"][0].keys()
+    assert "\nVersion: 1\nMode: 600\n" in m.ctl("-o", "extended", "stat", "/d/k").stdout
+    assert json.loads(m.ctl("-o", "json", "stat", "/d/k").stdout)["node"]["mode"] == "600"
+
+
 def test_stat_sorts_by_time(m):
     """A refresh raises the index of a key, but does not change its time."""
     m.put("/d/old")
