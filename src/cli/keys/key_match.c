@@ -83,8 +83,9 @@ void key_match_advise(const struct session *s, const struct opts *o, const char 
     const char *slash = memrchr(clean.ptr, '/', (size_t)(star - clean.ptr));
     struct span dir = span_make(clean.ptr, slash > clean.ptr ? (size_t)(slash - clean.ptr) : 1);
 
-    buf_printf(&words, "%s%s --match ", removes ? "rm --dry-run" : "ls",
-               opts_flag(o, "recursive") ? " -r" : "");
+    buf_printf(&words, "%s%s%s --match ", removes ? "rm --dry-run" : "ls",
+               opts_flag(o, "recursive") ? " -r" : "",
+               strstr(slash, "/_") != NULL ? " --hidden" : "");
     shell_word(&words, span_of(slash + 1));
     advised_command_add(&command, &s->client.command_start, buf_cstr(&words), dir);
     fprintf(stderr, "%s* is no pattern in a key. To see what it would match, run: %s",

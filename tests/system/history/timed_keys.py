@@ -54,7 +54,8 @@ def test_a_value_that_would_have_expired_does_not_return(m):
     good = wait_for(overwrite_in_time, "the key expires before its second write")
     m.put("/late/clock", "x&ttl=1")
     wait_for(lambda: not m.node("/late/clock"), "the expiry")
-    assert "would have expired by now" in m.ctl("rollback", "/late/k", status=4).stderr
+    advice = re.search(r"would have expired by now. `copse (.*)`", m.ctl("rollback", "/late/k", status=4).stderr).group(1)
+    assert m.ctl(*advice.split()).stdout == "good\n"
     assert "nothing went back" in m.ctl("rollback", "--to", str(good), "/late/k", status=4).stderr and m.get("/late/k") == "bad"
 
 

@@ -107,6 +107,9 @@ def test_a_missing_key_with_a_star_points_to_the_option(m):
             advice = m.ctl(*words.split(), status=4).stderr.partition("run: ")[2]
             shown = shell.types(advice).stdout
             assert "/d/tmp-c" in shown and "kept" not in shown and not gone(m)
+        for command in "ls", "rm":
+            hidden, plain = (m.ctl(command, key, status=4).stderr.partition("run: ")[2] for key in ("/d/_tmp*", "/d/*"))
+            assert "/d/_tmp-hidden" in shell.types(hidden).stdout and "--hidden" not in plain
     assert "--match" not in m.ctl("ls", "/d/tmp-", status=4).stderr + m.ctl("get", "--default", "1", "/d/*").stderr
     assert "--match" not in copse("etcdctl", "--endpoints", m.url, "ls", "/d/tmp-*")[1]
 
