@@ -10,6 +10,7 @@ from lib.acl import packed_acl
 from lib.harness import needs, run
 from lib.probes import needs_other_users, skipped_if_refused
 from system.pull.helpers.machine import REPORT, Machine, content
+from system.templates.helpers.repository import needs_jinja
 
 ACL, DEFAULT_ACL = "system.posix_acl_access", "system.posix_acl_default"
 OWNER, USER, GROUP, MASK, OTHERS = 1, 2, 4, 16, 32
@@ -166,6 +167,34 @@ def test_a_closed_file_that_is_copied_closes_no_other_and_cannot_be_included():
         m.fails(6, "to include a closed or encrypted file, begin its name with _", *options)
         m.ctl("set", "--mode", "644", "/templates/login.json", '"public"')
         assert pulled(m, *options)["conf"] == "644" and content(m.dest)["conf"] == b"public\n"
+
+
+def test_no_template_includes_one_that_is_more_closed():
+    needs_jinja()
+    options = "--template", "/templates"
+    with Machine() as m:
+        store(m, port="644")
+        m.store({"conf.j2": "{{ port }}", "_part.j2": '{% include "db/login.j2" %}', "db": {"open.j2": "open"}}, "/templates")
+        m.ctl("set", "--mode", "600", "/templates/db/login.j2", "secret")
+        assert pulled(m, *options)["conf"] == "644"
+        for name, key_mode in ("db/login.j2", "644"), ("./db/../db/login.j2", "644"), ("_part.j2", "644"), ("db/login.j2", "640"):
+            m.ctl("set", "--mode", key_mode, "/templates/conf.j2", '{%% include "%s" ignore missing %%}' % name)
+            m.fails(6, "to include a closed file, begin its name with _", *options)
+        m.ctl("set", "--mode", "644", "/templates/conf.j2", '{% include "db/open.j2" %}')
+        assert pulled(m, *options)["conf"] == "644" and content(m.dest)["conf"] == b"open"
+        m.ctl("set", "--mode", "600", "/templates/conf.j2", '{% include "_part.j2" %}')
+        assert pulled(m, *options)["conf"] == "600" and content(m.dest)["conf"] == b"secret"
+
+
+def test_a_closed_file_that_is_copied_does_not_count_as_missing():
+    needs_jinja()
+    options = "--template", "/templates"
+    with Machine() as m:
+        store(m, port="644")
+        m.ctl("set", "--mode", "600", "/templates/conf.j2", 'port{% include "login" ignore missing %}')
+        assert pulled(m, *options) == {"conf": "600"}
+        m.ctl("set", "--mode", "600", "/templates/login", "secret")
+        m.fails(6, "to include a closed file, begin its name with _", *options)
 
 
 def test_the_advice_for_a_general_mode_keeps_the_file_closed():
