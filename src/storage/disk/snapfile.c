@@ -67,6 +67,8 @@ int snapfile_clean(const struct diskio *io, const char *dir, struct err *e)
 {
     struct snapfile_list list;
     int rv = find(io, dir, ".tmp", &list, e);
+    if (list.n > 0 && list.v[list.n - 1].index == 0 && list.v[list.n - 1].term == 0)
+        list.n--;
     if (rv == 0)
         rv = remove_behind(io, dir, ".tmp", &list, 0, e);
     snapfile_list_fini(&list);

@@ -33,7 +33,8 @@ int snapfile_find(const struct diskio *io, const char *dir, struct snapfile_list
                   struct err *e) CP_MUST_CHECK;
 void snapfile_list_fini(struct snapfile_list *list);
 /* Start of a member, before anything is written: removes what an earlier process left unfinished,
- * and makes the names that are there durable. */
+ * and makes the names that are there durable. The temporary file with index and term 0 is no
+ * snapshot, and stays for its owner. */
 int snapfile_clean(const struct diskio *io, const char *dir, struct err *e) CP_MUST_CHECK;
 /* Removes all but the newest KEEP, durably. Not to be called before the newest was committed. */
 int snapfile_purge(const struct diskio *io, const char *dir, size_t keep,

@@ -88,6 +88,20 @@ def test_a_crash_leaves_the_changes_since_the_last_snapshot():
         assert m.get("/app/port?at=%d" % good) == "80" and is_forgotten(m, "/old", hidden)
 
 
+def test_a_refused_start_leaves_the_file():
+    with Member(*SNAPSHOTS) as m:
+        good = slip(m)
+        take_snapshot(m)
+        assert m.stop() == 0
+        segment = max(pathlib.Path(m.data, "member/wal").glob("*.wal"))
+        sound = segment.read_bytes()
+        segment.write_bytes(sound.replace(b"8080", b"8081"))
+        assert m.launch().ended() != 0
+        segment.write_bytes(sound)
+        m.start()
+        assert m.get("/app/port?at=%d" % good) == "80" and not saved_file(m).exists()
+
+
 def test_what_is_wiped_stays_wiped():
     with Member(*SNAPSHOTS) as m:
         good = slip(m)
