@@ -161,7 +161,8 @@ def test_an_edit_by_hand_is_undone_as_advised():
             m.dest.write_text("by hand")
             pull.says("changed by hand; the edit stays until")
             wait_for(lambda: m.report()["error"].startswith("changed by hand; the edit stays until"), "the edit is not reported")
-            wait_for(lambda: "send SIGHUP" in m.ctl("rollout", status=5).stderr, "rollout gives no advice")
+            said = m.ctl("rollout", status=5)
+            assert (said.stdout + said.stderr).count("send SIGHUP") == 1
             assert content(m.dest) == b"by hand"
             pull.send_signal(signal.Signals[re.search(r"send (SIG\w+)", pull.text()).group(1)])
             wait_for(lambda: content(m.dest) == b"one", "the edit stays")
