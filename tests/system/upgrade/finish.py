@@ -49,7 +49,7 @@ def test_it_needs_all_members_up_and_new(old):
         for m in a, b:
             replace(g, m, Member.program)
         is_refused("m3 has an earlier version")
-        assert "cannot finish an upgrade" in finish(c, 4)
+        assert "the server %s cannot finish an upgrade" % c.url in finish(c, 4)
         assert c.stop() == 0
         is_refused("m3 is not up")
         c.program = Member.program
