@@ -5,6 +5,7 @@
   COPSE=src/copse released_data.py [NAME ...]
 
 released/VERSION.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
+Since 3.1.0 it also has a member that was stopped (`stopped`), and in NAME.facts further requests with their responses.
 tools/record-data writes such an archive. One that it writes with this program is opened too, which tests the tool.
 The cluster runs at the addresses that its members know, in a network of its own; skipped where none can be made.
 """
@@ -18,11 +19,13 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 
 from lib import harness
 from lib.harness import wait_for
 from lib.member import Member, free_url
 from lib.own_network import own_network
+from system.time.helpers.wrong_clock import LIBRARY, needs_faketime
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROUTES = ["/v2/keys/?recursive=true&sorted=true", "/v2/keys/_hidden?recursive=true&sorted=true",
@@ -31,6 +34,7 @@ ROUTES = ["/v2/keys/?recursive=true&sorted=true", "/v2/keys/_hidden?recursive=tr
 
 class Released(Member):
     """With the flags it had; OTHERS win."""
+    variables = {}
 
     def __init__(self, top, name, others=()):
         super().__init__(top=top, name=name)
@@ -40,7 +44,7 @@ class Released(Member):
         self.url = self.flags["--listen-client-urls"]
 
     def __enter__(self):
-        return self.launch()
+        return self.launch(**self.variables)
 
     def words(self, cluster, flags):
         return self.command + [word for pair in self.flags.items() for word in pair]
@@ -104,18 +108,30 @@ def check_answers(member, expected):
     assert member.timeless("/v2/keys%s?wait=true&waitIndex=%d" % (event["node"]["key"], index), "root:rootpw") == (200, event)
 
 
-def test_one(top):
-    """At new addresses, as its ports may be taken. They must not be those of the cluster, which runs at the same time."""
+def check_facts(member, top, name):
+    """check_answers compares the expirations."""
+    path = pathlib.Path(top, name + ".facts")
+    for request, answer in json.loads(path.read_text("utf-8")).items() if path.exists() else ():
+        status, got = member.timeless("/v2/" + request, "root:rootpw")
+        assert (status, without(got, "expiration")) == (200, without(answer, "expiration")), request
+
+
+def new_addresses(top):
+    """The recorded ports may be taken. The new ones must not be those of the cluster, which runs at the same time."""
     recorded = " ".join(path.read_text("ascii") for path in pathlib.Path(top).glob("m?.flags"))
     urls = (url for url in iter(free_url, None) if url not in recorded)
     client, peer = next(urls), next(urls)
-    with Released(top, "one", {"--listen-client-urls": client, "--advertise-client-urls": client,
-                             "--listen-peer-urls": peer}) as m:
+    return {"--listen-client-urls": client, "--advertise-client-urls": client, "--listen-peer-urls": peer}
+
+
+def test_one(top):
+    with Released(top, "one", new_addresses(top)) as m:
         wait_for(m.is_healthy, "the member is not healthy")
         expected = answers(top, "one")
-        expected[ROUTES.index("/v2/members")]["members"][0]["clientURLs"] = [client]
+        expected[ROUTES.index("/v2/members")]["members"][0]["clientURLs"] = [m.url]
         wait_for(lambda: m.timeless("/v2/members")[1] == expected[ROUTES.index("/v2/members")], "the new client URL is not known")
         check_answers(m, expected)
+        check_facts(m, top, "one")
         assert m.timeless("/v2/auth/enable") == (200, {"enabled": True})
         assert m.timeless("/v2/keys/cfg/0/key-100", "ann:annpw")[0] == 200
         assert m.timeless("/v2/keys/queue", "ann:annpw")[0] == 401
@@ -130,6 +146,20 @@ def test_three(top):
             wait_for(lambda m=m: m.read("/v2/keys/?quorum=true"), "a member with a leader does not apply its log")
         for m in a, b, c:
             check_answers(m, expected)
+            check_facts(m, top, "three")
+
+
+def test_stopped(top):
+    """Its saved changes count for an hour. So it starts as after a reboot, with a clock that shows the time of its stop."""
+    needs_faketime()
+    m = Released(top, "stopped", new_addresses(top))
+    offset_s = os.path.getmtime(os.path.join(top, "stopped.flags")) + 1 - time.time()
+    with open(os.path.join(m.data, "member", "time"), "r+b") as f:
+        f.write(b"%016x" % 1)  # the id of the boot
+    m.variables = {"LD_PRELOAD": LIBRARY, "FAKETIME": "%+d" % offset_s, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+    with m:
+        m.wait_healthy().put("/later")
+        check_facts(m, top, "stopped")
 
 
 def three(_top):
@@ -150,7 +180,8 @@ def main():
             top = os.path.join(scratch, os.path.basename(archive))
             os.mkdir(top)
             subprocess.run(["tar", "-xJf", archive, "-C", top], check=True)
-            status |= harness.run(tests, jobs=4, args=[top])
+            has_stopped = os.path.exists(os.path.join(top, "stopped"))
+            status |= harness.run([test for test in tests if has_stopped or test is not test_stopped], jobs=4, args=[top])
         return status
     finally:
         shutil.rmtree(scratch)
