@@ -211,6 +211,17 @@ def test_rm_with_force_sends_no_transaction_for_each_of_many_missing_keys():
         assert m.ctl(*words).stderr.count("/v2/txn") == 17 and m.ctl("ls").stdout == "/z\n"
 
 
+def test_rm_with_force_puts_nothing_into_the_log_for_each_of_many_missing_keys():
+    with Member() as m:
+        m.enable_accounts(reader=(["/d/*"], ["/d/*"]), writer=([], ["/d/*"]))
+        missing = ["/d/gone%d" % n for n in range(50)] + ["/d/last%d" % n for n in range(3)]
+        for user, probes in ("reader:readerpw", 0), ("writer:writerpw", 38):
+            m.ctl("mset", "/d/key", "1")
+            requests = m.ctl("-u", user, "--debug", "rm", "-f", "/d/key", *missing).stderr
+            assert requests.count("/v2/txn") == 17 and requests.count("prevIndex=") == probes
+            assert not m.ctl("ls", "/d").stdout
+
+
 def test_rm_with_force_gives_up():
     missing = 404, '{"errorCode":100,"message":"Key not found","cause":"/a","index":2}'
     refused = 403, '{"message":"the gateway refuses"}'
