@@ -29,7 +29,7 @@ enum copy_reason {
 
 struct copy {
     struct span path; /* below the destination, or the name of a single file */
-    const char *file; /* relative to the state */
+    const char *file; /* relative to the state; NULL once copies_add has removed the copy */
     enum copy_reason reason;
     uint64_t number; /* among the copies of this path; 0 if the list does not name it */
     uint64_t sum;    /* equal for equal content */
@@ -43,11 +43,12 @@ struct copy {
 /* The caller sets the first two fields, and leaves the rest zero. */
 struct copies {
     struct state_dir state;
-    const char *name;   /* of the destination */
-    struct copy *items; /* from the oldest on */
+    const char *name; /* of the destination */
+    struct copy *items;
     size_t count;
     /* private */
     struct text_store texts;
+    size_t listed; /* the first items, which come from the stored list, and are sorted */
     bool is_read, has_new;
 };
 
@@ -60,14 +61,16 @@ struct copy_source {
 };
 
 /* Writes a copy, unless the last one of this path is the same, and removes the copy that exceeds
- * the limit. `*number` is that of a new copy, or 0. It counts only after copies_store. */
+ * the limit. `*number` is that of a new copy, or 0. It counts only after copies_store.
+ * One `c` takes each path only once. */
 int copies_add(struct copies *c, const struct copy_source *source, uint64_t *number,
                struct err *e) CP_MUST_CHECK;
 /* `text` describes all that was adopted, also the directories. */
 int copies_end_adoption(struct copies *c, struct span text, struct err *e) CP_MUST_CHECK;
 int copies_store(const struct copies *c, struct err *e) CP_MUST_CHECK;
 
-/* Sets `items` to all that is kept, also the moved files. It changes nothing and needs no lock. */
+/* Sets `items` to all that is kept, also the moved files, sorted by path and number. It changes
+ * nothing and needs no lock. */
 int copies_find_all(struct copies *c, struct err *e) CP_MUST_CHECK;
 /* Writes the bytes of a file, or the target of a link, to `fd`. */
 int copies_print(const struct copies *c, const struct copy *copy, int fd,

@@ -8,17 +8,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
-
-static int by_path_and_number(const void *a, const void *b)
-{
-    const struct copy *x = a, *y = b;
-    int order = span_cmp(x->path, y->path);
-
-    return order != 0 ? order : (x->number > y->number) - (x->number < y->number);
-}
 
 static void add_line(struct buf *out, const struct copy *copy)
 {
@@ -83,8 +74,6 @@ static int show(const struct destination *d, const struct opts *o, struct err *e
                        "has no state of pull; give the DEST and any --state-dir that pull has");
     if (copies_find_all(&c, e) != 0)
         return e->code;
-    if (c.count > 0)
-        qsort(c.items, c.count, sizeof(*c.items), by_path_and_number);
     if (o->args_count > 1)
         return print_copy(&c, o, e);
     print_list(&c);

@@ -83,6 +83,20 @@ def test_the_first_and_the_last_three_copies_stay():
         assert b"has no state of pull" in printed(m, status=1)
 
 
+def test_each_of_several_files_has_its_own_copies():
+    with Machine() as m:
+        m.store({"a": "1", "b": "1", "c": "1"})
+        m.pull()
+        for n, names in enumerate(("c", "bc", "abc", "abc", "abc", "b")):
+            for name in names:
+                (m.dest / name).write_text("%s %d" % (name, n))
+            m.pull()
+        numbers = {"a": (1, 2, 3), "b": (1, 3, 4, 5), "c": (1, 3, 4, 5)}
+        assert kept(m) == [(name, number, "edited") for name in numbers for number in numbers[name]]
+        assert [printed(m, name) for name in "abc"] == [b"a 4", b"b 5", b"c 4"]
+        assert len(os.listdir(m.home / ".dest.copse/others")) == 11
+
+
 def test_a_retried_change_makes_one_copy_and_the_report_names_the_file():
     with Machine() as m:
         m.store("1")
