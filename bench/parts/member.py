@@ -28,7 +28,7 @@ def takes_writes(connection: http.client.HTTPConnection) -> bool:
 
 
 @contextlib.contextmanager
-def member(copse: str, certificates: str | None = None) -> Iterator[http.client.HTTPConnection]:
+def member_and_pid(copse: str, certificates: str | None = None) -> Iterator[tuple[http.client.HTTPConnection, int]]:
     """With CERTIFICATES, a directory that tools/dev-certs has filled, it speaks TLS and requires a certificate of each client."""
     port, peer_port = PORTS.get(), PORTS.get()
     url = "%s://127.0.0.1:%d" % ("https" if certificates else "http", port)
@@ -43,6 +43,12 @@ def member(copse: str, certificates: str | None = None) -> Iterator[http.client.
             while not takes_writes(connection):
                 assert process.poll() is None, "the server does not start"
                 time.sleep(0.05)
-            yield connection
+            yield connection, process.pid
         finally:
             process.kill()
+
+
+@contextlib.contextmanager
+def member(copse: str, certificates: str | None = None) -> Iterator[http.client.HTTPConnection]:
+    with member_and_pid(copse, certificates) as (connection, _):
+        yield connection
