@@ -91,6 +91,7 @@ def test_watcher_takes_the_gap_if_its_member_pauses():
     """It knows its keys, so the gap hides no deletion."""
     with watch_rig.Bench("--history-events", "10") as b:
         client, used, _ = pause_during_a_gap(b, "copse")
+        client.await_lines(2, 1)  # a state that already had the next write would show no deletion
         b.set("/k", "two")
         client.await_lines(3, 1)
         used.passes.set()
