@@ -66,7 +66,7 @@ tests/sim/sim_engines: LIBS += -lm
 tests/sim/sim_engines: AM_LDFLAGS += -Wl,--wrap=_exit,--wrap=rand_u64,--wrap=consensus_new,--wrap=consensus_start \
 	-Wl,--wrap=consensus_submit,--wrap=consensus_durable,--wrap=consensus_installed \
 	-Wl,--wrap=consensus_receive,--wrap=consensus_transfer,--wrap=hub_restore \
-	-Wl,--wrap=consensus_forget,--wrap=consensus_snapshot_owed,--wrap=clock_gettime \
+	-Wl,--wrap=consensus_forget,--wrap=consensus_snapshot_owed,--wrap=clock_gettime,--wrap=raise_level_propose \
 	-Wl,--wrap=admission_judge,--wrap=member_reports_least_room,--wrap=memory_resident \
 	-Wl,--wrap=wal_append,--wrap=render_event,--wrap=cluster_time_now,--wrap=cluster_time_start,--wrap=cluster_time_skip
 

@@ -222,12 +222,13 @@ static void say_totals(uint64_t failed)
         "%lu elections, %lu crashes, %lu ends, %lu installs, %lu changes, %lu transfers, "
         "%lu times forgotten, %lu snapshots owed, %lu outdated, %lu done with leases, "
         "%lu nights made up for, %lu excluded, %lu imported, %lu without memory, "
-        "%lu times held back, %lu compactions\n",
+        "%lu times held back, %lu compactions, %lu upgrades, %lu reads of the past "
+        "(%lu from saved changes)\n",
         t->runs, failed, (double)t->virtual_ns / (double)SECOND, t->events, t->entries, t->acked,
         t->refused, t->unknown, t->reads, t->quorum_reads, t->watched, t->synced, t->expired, t->elections,
         t->crashes, t->ends, t->installs, t->changes, t->transfers, t->forgotten, t->owed,
         t->outdated, t->leased, t->skipped, t->excluded, t->imported, t->no_memory, t->held_back,
-        t->compactions);
+        t->compactions, t->upgrades, t->past_reads, t->saved_reads);
 }
 
 static unsigned plant_of(const char *name)
