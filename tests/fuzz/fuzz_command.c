@@ -3,6 +3,7 @@
 #include "data/codec/render.h"
 #include "store_look.h"
 #include "fuzz.h"
+#include "sample_member.h"
 
 static void check_within(struct span part, struct span whole)
 {
@@ -91,5 +92,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     blob_unref(again);
     if (c.kind == COMMAND_STORE)
         apply(&c);
+    if (c.kind <= COMMAND_EXPIRE || c.kind >= COMMAND_TXN)
+        sample_member_try(c);
     return 0;
 }

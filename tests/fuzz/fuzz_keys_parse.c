@@ -3,6 +3,7 @@
 #include "api/keys/keys_parse.h"
 
 #include "base/num.h"
+#include "data/codec/command.h"
 #include "fuzz.h"
 #include "base/proto/url.h"
 
@@ -51,6 +52,16 @@ static void check_op(const struct api_request *rq, const struct store_op *op)
     CP_ASSERT(sum < UINT64_MAX);
 }
 
+/* Every member must be able to read the command, and know the feature level that it needs. */
+static void check_logged(const struct store_op *op)
+{
+    struct blob *bytes = command_encode(&(struct command){.kind = COMMAND_STORE, .op = *op});
+    struct command c;
+    CP_ASSERT(command_decode(blob_span(bytes), &c, NULL) == 0 && c.op.flags == op->flags);
+    CP_ASSERT((c.format == 6) == ((op->flags & (OP_HAS_MODE | OP_WINDOW)) != 0));
+    blob_unref(bytes);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
 {
     if (n == 0)
@@ -72,6 +83,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
             check_increment(&k.op);
         else if (k.kind == KEYS_WRITE && rq.method != V2_M_PATCH)
             check_op(&rq, &k.op);
+        if (k.kind == KEYS_WRITE && (rq.method != V2_M_PATCH || k.increments))
+            check_logged(&k.op);
     } else {
         CP_ASSERT(v2_status(code) == 400 && v2_message(code)[0] != '\0');
         CP_ASSERT(k.cause.len > 0);

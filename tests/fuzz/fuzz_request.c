@@ -32,8 +32,12 @@ static void check_reply(const struct api_reply *r)
     if (r->has_etcd_index && !raw) {
         CP_ASSERT(r->type == API_TYPE_JSON && r->cluster_id);
         CP_ASSERT(r->has_raft == (r->status < 300) || span_starts(body, SPAN("{\"leases\":")));
-        CP_ASSERT(body.len > 2 && body.ptr[0] == '{' && body.ptr[body.len - 1] == '\n');
-        CP_ASSERT(memchr(body.ptr, '\n', body.len) == body.ptr + body.len - 1);
+        SCOPED(buf) why = {0};
+        CP_ASSERT(body.len > 2 && body.ptr[body.len - 1] == '\n' && gojson_check(body, &why));
+        /* Only a directory as a raw object or list is indented. */
+        CP_ASSERT(memchr(body.ptr, '\n', body.len) == body.ptr + body.len - 1
+                      ? body.ptr[0] == '{'
+                      : r->status == 200 && body.ptr[1] == '\n');
     } else if (r->type == API_TYPE_JSON) {
         struct buf why = {0};
         CP_ASSERT(!r->has_raft && gojson_check(body, &why));
