@@ -8,7 +8,7 @@ import sys
 import time
 
 from lib.harness import run, wait_for
-from lib.member import Member, Proxy, copse
+from lib.member import Member, NamedEtcd, Proxy, copse
 
 FACTS = {"mode", "version", "modifiedTime", "leased"}
 
@@ -90,8 +90,17 @@ def test_a_bad_mode_writes_nothing(m):
         assert m.ask("PUT", "/v2/keys/k", "value=1&mode=" + mode).status == 400
         assert m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/k", "value": "1", "mode": mode}]}).status == 400
         assert "--mode must be" in m.ctl("set", "--mode", mode, "/k", "1", status=1).stderr
-    assert m.ask("PUT", "/v2/keys/k", "dir=true&mode=700").status == 400
+    for form in "dir=true&", "refresh=true&ttl=900&value=&", "":
+        assert "only be written with a value" in m.ask("PUT", "/v2/keys/k", form + "mode=700").text
+    for fields in {"dir": True}, {}:
+        step = {"action": "set", "key": "/k", "mode": "700", **fields}
+        assert "only be written with a value" in m.ask("POST", "/v2/txn", {"then": [step]}).text
     assert m.index() == index
+
+
+def test_the_name_etcd_ignores_an_unknown_mode(_):
+    with NamedEtcd() as m:
+        assert m.ask("PUT", "/v2/keys/k", "value=1&mode=private").status == 201 and facts(m, "/k", "facts=mode") == {}
 
 
 def test_a_raw_value_has_its_time_once_that_second_is_over(m):

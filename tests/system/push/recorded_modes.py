@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: quick address
 """The modes that push records arrive on a machine, and stay with their keys when those are copied, exported or rolled back."""
+import json
 import os
 import sys
 
@@ -70,6 +71,42 @@ def test_a_rollback_restores_them(m):
     m.ctl("rm", "-r", "/web")
     m.ctl("rollback", "/web")
     assert delivered(m, "/web") == MODES
+
+
+def test_an_import_changes_a_mode_alone(m):
+    """In both ways that it writes: one key, and a transaction."""
+    for names in "a", "bc":
+        for name in names:
+            m.ctl("set", "/web/" + name, "secret")
+        lines = "".join('{"key":"/web/%s","value":"secret","mode":"600"}\n' % name for name in names)
+        assert m.ctl("import", input=lines).stdout.startswith("%d written" % len(names))
+    assert delivered(m, "/web") == dict.fromkeys("abc", 0o600)
+
+
+def test_a_dry_run_and_the_history_show_a_new_mode(m):
+    save(m)
+    assert m.ctl("push", "--dry-run", "repository", "/web").stdout.count("(mode ") == 2
+    shown = json.loads(m.ctl("-o", "json", "push", "--dry-run", "repository", "/web").stdout)["changes"]
+    assert [(change.get("prevMode"), change.get("mode")) for change in shown] == [(None, None), (None, "600"), (None, "755")]
+    m.ctl("push", "repository", "/web")
+    opening = "--mode", "password=644", "repository", "/web"
+    assert "(mode 600 -> 644)" in m.ctl("push", "--dry-run", *opening).stdout
+    shown, = json.loads(m.ctl("-o", "json", "push", "--dry-run", *opening).stdout)["changes"]
+    assert (shown["prevMode"], shown["mode"]) == ("600", "644")
+    m.ctl("push", *opening)
+    assert "(mode 600 -> 644)" in m.ctl("history", "/web/password").stdout
+    assert "(mode" not in m.ctl("history", "/web/app.conf").stdout
+    assert "(mode 644 -> 600)" in m.ctl("rollback", "--dry-run", "/web").stdout
+
+
+def test_a_mistaken_mode_of_push_is_reported(m):
+    save(m)
+    for words, reason in [(["--mode", ""], "is empty"), (["--mode", "=600"], "from 1 to"), (["--mode", "/password=600"], "names files below"),
+                          (["--mode", "private", "--mode", "600"], "octal number"), (["--mode", "600", "--ignore-modes"], "exclude each other")]:
+        assert reason in m.ctl("push", *words, "repository", "/web", status=1).stderr
+    m.ctl("ls", "/web", status=4)
+    assert m.ctl("push", "--mode", "pasword=600", "--mode", "start=700", "repository", "/web").stderr == \
+        "Warning: --mode: no file matches pasword\n"
 
 
 if __name__ == "__main__":

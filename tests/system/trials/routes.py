@@ -60,7 +60,7 @@ def test_a_trial_outlives_leaders_and_restarts(_):
 def test_only_the_chosen_see_the_change(m):
     m.put("/a/port", "80")
     m.put("/a/old/x", "1")
-    binary = {"action": "set", "key": "/a/_bin", "value64": base64.b64encode(b"\0\xff").decode()}
+    binary = {"action": "set", "key": "/a/_bin", "value64": base64.b64encode(b"\0\xff").decode(), "mode": "600"}
     body = transaction(m, "/a", ("port", "81"), binary, {"action": "delete", "key": "/a/old", "recursive": True})
     before = m.node("/a?recursive=true&hidden")
     with Trial({**body, "message": "a new port"}, m) as trial, Watch(m, "tree=/a&trial=/s/a1") as one, \

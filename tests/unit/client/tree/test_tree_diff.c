@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/proto/key_mode.h"
 #include "client/tree/key_path.h"
 #include "client/tree/tree_diff.h"
 #include "test.h"
@@ -175,4 +176,52 @@ TEST(a_damaged_value_equals_no_other)
 
     ck_assert(tree_is_same_value(&exact, &exact));
     ck_assert(!tree_is_same_value(&exact, &damaged) && !tree_is_same_value(&damaged, &exact));
+}
+
+/* A key with the value "old" is overwritten. `written` is NULL if the write needs no mode. */
+static const struct {
+    const char *before, *after;
+    enum tree_mode_origin origin;
+    const char *value, *written;
+    bool is_shown;
+} modes[] = {
+    {"600", "none", TREE_MODE_OF_KEY, "new", NULL, false},
+    {"600", "644", TREE_MODE_OF_KEY, "new", NULL, false},
+    {"600", "755", TREE_MODE_OF_FILE, "new", "700", true},
+    {"600", "644", TREE_MODE_GIVEN, "old", "644", true},
+    {"755", "644", TREE_MODE_OF_FILE, "old", "644", true},
+    {"644", "600", TREE_MODE_OF_FILE, "old", "600", true},
+    {"none", "600", TREE_MODE_OF_FILE, "new", NULL, false},
+    {"none", "600", TREE_MODE_OF_KEY, "new", "600", true},
+    {"none", "755", TREE_MODE_OF_FILE, "old", "755", true},
+    {"none", "644", TREE_MODE_OF_FILE, "old", NULL, false},
+    {"none", "644", TREE_MODE_OF_FILE, "new", "644", false},
+    {"none", "644", TREE_MODE_GIVEN, "old", "644", true},
+};
+
+static struct tree_node node_with(const char *value, const char *mode_name)
+{
+    unsigned mode = 0;
+
+    ck_assert(key_mode_read(span_of(mode_name), &mode));
+    return (struct tree_node){.value = span_of(value), .mode = mode & KEY_MODE_ALL};
+}
+
+TEST(the_mode_of_an_overwritten_key, .times = CP_COUNT(modes))
+{
+    struct tree_node before = node_with("old", modes[_i].before);
+    struct tree_node after = node_with(modes[_i].value, modes[_i].after);
+    const struct tree_change change = {SPAN("/k"), &before, &after};
+
+    after.mode_origin = modes[_i].origin;
+    ck_assert_pstr_eq(tree_new_mode(&change), modes[_i].written);
+    ck_assert_int_eq(tree_shows_new_mode(&change), modes[_i].is_shown);
+}
+
+TEST(a_closed_file_that_replaces_a_directory_is_closed)
+{
+    struct tree_node dir = {.is_dir = true}, file = node_with("secret", "600");
+
+    file.mode_origin = TREE_MODE_OF_FILE;
+    ck_assert_pstr_eq(tree_new_mode(&(struct tree_change){SPAN("/k"), &dir, &file}), "600");
 }

@@ -1,6 +1,7 @@
 /* Lines of export and import, both ways; the nodes of a listing; the whole input. */
 
 #include "base/clock.h"
+#include "base/proto/key_mode.h"
 #include "client/tree/key_path.h"
 #include "client/tree/listing.h"
 #include "client/tree/tree_input.h"
@@ -8,6 +9,8 @@
 
 #include <stdlib.h>
 #include <unistd.h>
+
+#define BAD_MODE "\"mode\" needs a value, and must be " KEY_MODE_NAMES
 
 /* SAME: written again, the line is the same. */
 static const struct {
@@ -25,6 +28,9 @@ static const struct {
     {"{\"exported\":\"/\"}", NULL, true},
     {"{\"exported\":\"/a/_b\"}", NULL, true},
     {"{\"key\":\"/a\",\"value64\":\"/wA=\",\"ttl\":60}", NULL, true},
+    {"{\"key\":\"/a\",\"value\":\"x\",\"mode\":\"600\"}", NULL, true},
+    {"{\"key\":\"/a\",\"value\":\"x\",\"mode\":\"private\"}", BAD_MODE, false},
+    {"{\"key\":\"/a\",\"dir\":true,\"mode\":\"700\"}", BAD_MODE, false},
     {"{\"key\":\"/a\",\"value64\":\"/w\"}", "\"value64\" must be base64", false},
     {"{\"key\":\"/a\",\"value64\":\"\",\"value\":\"\"}",
      "either \"value\" or \"value64\", not both", false},
