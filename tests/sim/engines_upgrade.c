@@ -62,6 +62,8 @@ void upgrade_applied(const struct sim_member *m)
 /* A refresh moves the index of a key without writing it, so a key with a TTL may stay undated. */
 void upgrade_check_key(const struct node *n)
 {
+    if (sim->opt.mistakes) /* such a run does not follow the log */
+        return;
     bool is_new = n->modified > finished_index;
     if (is_new ? n->written_s == 0 && !node_is_timed(n) : n->written_s != 0 || n->mode != 0)
         sim_fail("FACTS a key of store index %lu has time %u and mode %u; they began after %lu",
