@@ -54,6 +54,18 @@ static void save(struct store *s, struct buf *out)
     store_unpin(s, 0);
 }
 
+/* The loader may shorten the head and the holes, but a change must keep all its fields. */
+static void check_changes(struct span saved, struct span input)
+{
+    while (saved.len > 0) {
+        struct span line = span_cut(&saved, '\n');
+
+        if (span_starts(line, SPAN("{\"change")) || span_starts(line, SPAN("{\"wrote")) ||
+            span_starts(line, SPAN("{\"was")))
+            CP_ASSERT(span_contains(input, line));
+    }
+}
+
 static void check_next_start(struct span saved)
 {
     SCOPED(buf) again = {0};
@@ -81,6 +93,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     save(s, &saved);
     CP_ASSERT(is_good || saved.len == 0);
     if (saved.len > 0) {
+        check_changes(buf_as_span(&saved), span_make(bytes, n));
         check_next_start(buf_as_span(&saved));
         read_past(s, SPAN("/"));
         read_past(s, SPAN("/a"));
