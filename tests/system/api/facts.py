@@ -50,6 +50,9 @@ def test_only_a_read_that_asks_shows_them(m):
     assert m.node("/d?facts")["nodes"] == [m.node("/d/k?facts")]
     assert m.ask("GET", "/v2/keys/missing?facts").headers["X-Copse-Facts"] == "leased, mode, version, modifiedTime"
     assert m.ask("GET", "/v2/keys/d/k?facts=some").status == 400
+    for wanted, status in ("mode", 200), ("true", 400):
+        response = m.ask("GET", "/v2/watch?key=/d/k&timeout=0&facts=" + wanted)
+        assert (response.status, '"mode":"600"' in response.text) == (status, status == 200)
 
 
 def test_the_keys_of_a_lease_are_marked(m):

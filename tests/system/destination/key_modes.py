@@ -51,6 +51,23 @@ def test_pull_takes_away_only_the_x_that_it_has_set():
             assert pulled(m, *way)["later"] == "755"
 
 
+def test_a_key_lets_no_more_users_run_a_program():
+    with Machine() as m:
+        store(m, run="755")
+        m.pull()
+        (m.dest / "run").chmod(0o744)
+        assert pulled(m) == {"run": "744"}
+
+
+def test_a_decrypted_file_gets_the_x_of_its_key_unless_a_mode_is_given():
+    decrypt = "--decrypt", "cat"
+    with Machine() as m:
+        store(m, **{"run.age": "755", "data.age": "644"})
+        assert pulled(m, *decrypt) == {"run": "700", "data": "600"}
+        assert pulled(m, *decrypt, "--mode", "run=640") == {"run": "640", "data": "600"}
+        assert pulled(m, *decrypt, "--mode", "600") == {"run": "600", "data": "600"}
+
+
 def test_a_closed_file_that_returns_gets_no_x_of_its_old_key():
     with Machine() as m:
         store(m, stays="644", script="700", data="700", theirs="600")

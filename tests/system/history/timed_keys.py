@@ -24,7 +24,7 @@ def is_good_again(m, key):
 
 
 def test_each_slip_is_undone_in_each_way(m):
-    slips = ["set --ttl 600 KEY bad", "set KEY bad", "set KEY good", "set --ttl 600 KEY good", "update --ttl 600 KEY bad", "rm KEY"]
+    slips = ["rm KEY", "set --ttl 600 KEY bad", "set KEY bad", "set KEY good", "set --ttl 600 KEY good", "update --ttl 600 KEY bad"]
     for slip in slips:
         for option in None, "--change", "--to":
             good = m.put("/slip/k", "good&ttl=%d" % DAY_S)
@@ -69,7 +69,7 @@ def test_an_expiry_after_the_plan_is_no_success(m):
 
 
 def test_what_belongs_to_others_is_left_alone(m):
-    for key in "/others/lease", "/others/holder":
+    for key in "/others/lease", "/others/released", "/others/holder":
         assert m.ask("POST", "/v2/leases" + key, "ttl=600&value=good").status == 201
     histories = [  # the key, what was there, and what followed
         ("/others/lease", "get KEY", "update --ttl 600 KEY bad"),
@@ -78,6 +78,12 @@ def test_what_belongs_to_others_is_left_alone(m):
         ("/others/lock", "mk --ttl 600 KEY good", "rm KEY; mk --ttl 600 KEY bad"),
         ("/others/parent", "set --ttl 600 KEY/k good", "set --ttl 600 KEY/k bad"),
         ("/others/beat", "set --ttl 600 KEY up", "set --ttl 600 KEY up"),
+        ("/others/released", "get KEY", "rm KEY"),
+        ("/others/taken", "set --ttl 600 KEY good", "set --lease /others/holder KEY bad"),
+        ("/others/replaced", "set --ttl 600 KEY good", "setdir --ttl 600 KEY"),
+        ("/others/relocked", "mk --ttl 600 KEY good", "set --ttl 600 KEY other; rm KEY; mk --ttl 600 KEY bad"),
+        ("/others/later/k", "set --ttl 600 KEY good", "updatedir --ttl 600 /others/later; set --ttl 600 KEY bad"),
+        ("/others/gone/k", "mkdir --ttl 600 /others/gone; set --ttl 600 KEY good", "rm -r /others/gone"),
     ]
     for key, before, later in histories:
         good = commands(m, key, before)
@@ -92,6 +98,17 @@ def test_a_later_change_is_a_conflict(m):
     bad = m.put("/conflict/k", "bad&ttl=600")
     m.put("/conflict/k", "mended&ttl=600")
     assert "1 later change touched" in m.ctl("rollback", "--change", str(bad), "/conflict/k", status=4).stderr
+
+
+def test_a_heartbeat_is_no_conflict_for_the_directory(m):
+    m.put("/both/port", "80")
+    m.put("/both/beat", "1&ttl=600")
+    m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/both/beat", "value": "2", "ttl": 600},
+                                       {"action": "set", "key": "/both/port", "value": "81"}]})
+    bad = m.index()
+    m.put("/both/beat", "3&ttl=600")
+    m.ctl("rollback", "--change", str(bad), "/both")
+    assert (m.get("/both/port"), m.get("/both/beat")) == ("80", "3")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 """The modes that push records arrive on a machine, and stay with their keys when those are copied, exported or rolled back."""
 import json
 import os
+import subprocess
 import sys
 
 from lib.harness import needs, run
@@ -73,13 +74,14 @@ def test_a_rollback_restores_them(m):
     assert delivered(m, "/web") == MODES
 
 
-def test_an_import_changes_a_mode_alone(m):
+def test_an_import_changes_a_mode_alone_and_keeps_one_that_it_does_not_name(m):
     """In both ways that it writes: one key, and a transaction."""
     for names in "a", "bc":
         for name in names:
             m.ctl("set", "/web/" + name, "secret")
         lines = "".join('{"key":"/web/%s","value":"secret","mode":"600"}\n' % name for name in names)
-        assert m.ctl("import", input=lines).stdout.startswith("%d written" % len(names))
+        for text in lines, lines.replace('"secret","mode":"600"', '"new"'):
+            assert m.ctl("import", input=text).stdout.startswith("%d written" % len(names))
     assert delivered(m, "/web") == dict.fromkeys("abc", 0o600)
 
 
@@ -107,6 +109,13 @@ def test_a_mistaken_mode_of_push_is_reported(m):
     m.ctl("ls", "/web", status=4)
     assert m.ctl("push", "--mode", "pasword=600", "--mode", "start=700", "repository", "/web").stderr == \
         "Warning: --mode: no file matches pasword\n"
+
+
+def test_standard_input_gives_no_mode(m):
+    save(m)
+    with open(m.home / "repository/start", "rb") as script:
+        subprocess.run(m.ctl_words("push", "--format", "raw", "-", "/web/start"), stdin=script, capture_output=True, check=True)
+    assert m.ctl("stat", "/web/start").stdout.endswith("\t-\n")
 
 
 if __name__ == "__main__":

@@ -132,6 +132,26 @@ TEST(if_match_does_not_pass_a_change_that_is_forgotten)
     ck_assert_int_eq(ask(V2_M_POST, "/v2/history/app/beat?dryRun", "\"1\""), 412);
 }
 
+TEST(if_match_does_not_pass_an_unseen_change_before_a_heartbeat)
+{
+    write_key("/app/port", "80", 0);
+    write_key("/app/port", "81", 0);
+    write_key("/app/other", "unseen", 0);
+    write_key("/app/beat", "up", TEMPORARY);
+    write_key("/app/other", "unseen", 0); /* it changes nothing */
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/history/app?dryRun&change=2", "\"2\""), 412);
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/history/app?dryRun&change=2", "\"3\""), 200);
+}
+
+TEST(if_match_does_not_pass_a_write_of_any_key_in_the_plan, .times = 3)
+{
+    static const char *const keys[] = {"/app/a", "/app/b", "/app/c"};
+    for (unsigned i = 0; i < 6; i++)
+        write_key(keys[i % 3], i < 3 ? "good" : "bad", 0);
+    write_key(keys[_i], "bad", 0);
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/history/app?dryRun&to=3", "\"6\""), 412);
+}
+
 /* The plan that the client has seen left that directory in place. */
 TEST(if_match_does_not_pass_the_end_of_a_temporary_key_whose_directory_would_now_be_deleted)
 {

@@ -3,6 +3,7 @@
 #include "replica.h"
 
 #include "data/store/history/past_holes.h"
+#include "data/store/history/past_rules.h"
 #include "data/store/txn.h"
 #include "data/store/version.h"
 #include "test.h"
@@ -19,14 +20,20 @@
 
 enum outcome { TAKEN, IGNORED, MALFORMED };
 
-/* Feeds LINES to a member whose snapshot has the index 3. */
-static enum outcome load(struct span lines)
+static struct replica *member_after(unsigned n_writes)
 {
     struct replica *member = replica_new();
-    for (unsigned i = 0; i < 3; i++)
+    for (unsigned i = 0; i < n_writes; i++)
         replica_apply(member, &(struct command){.kind = COMMAND_STORE,
                                                 .op = {.verb = OP_PUT, .path = SPAN("/k")}});
     state_machine_publish(&member->state);
+    return member;
+}
+
+/* Feeds LINES to a member whose snapshot has the index 3. */
+static enum outcome load(struct span lines)
+{
+    struct replica *member = member_after(3);
     bool is_good = replica_load_recent(member, lines);
     bool has_changes = store_pin(member->state.store, 0)->recent != NULL;
     store_unpin(member->state.store, 0);
@@ -84,4 +91,23 @@ TEST(a_message_may_reach_its_limit_but_not_pass_it, .times = 2)
     SCOPED(buf) lines = {0};
     buf_printf(&lines, HEAD CHANGE(2, ",\"message\":\"%*s\""), TXN_MESSAGE_BYTES_MAX + _i, "");
     ck_assert_int_eq(load(buf_as_span(&lines)), _i == 0 ? TAKEN : MALFORMED);
+}
+
+/* What a rule has dropped since must not be read from the saved changes. */
+TEST(only_the_same_rule_counts_as_having_dropped_nothing, .times = 3)
+{
+    static const char *const lines[] = {HEAD "{\"whole\":\"/a\",\"oldest\":3}\n",
+                                        HEAD "{\"whole\":\"/a\",\"oldest\":2}\n",
+                                        HEAD "{\"whole\":\"/b\",\"oldest\":3}\n"};
+    SCOPED(buf) snapshot = {0};
+    struct replica *stopped = member_after(2);
+    replica_apply(stopped, &(struct command){.kind = COMMAND_HISTORY,
+                                             .history = {.verb = PAST_KEEP, .key = SPAN("/a")}});
+    replica_dump(stopped, &snapshot);
+    replica_free(stopped);
+
+    struct replica *member = replica_start(buf_as_span(&snapshot));
+    ck_assert(replica_load_recent(member, span_of(lines[_i])));
+    ck_assert_int_eq(past_rules(member->state.store)->rules[0]->is_whole, _i == 0);
+    replica_free(member);
 }

@@ -142,3 +142,35 @@ TEST(a_path_that_is_too_long_for_a_hole_takes_its_directory, .times = 2)
     ck_assert_uint_eq(start_of("/app/port").index, _i == 0 ? 0 : store_index(store));
     ck_assert_uint_eq(start_of("/done").index, 0);
 }
+
+/* That change has the message and the kind of the whole transaction. */
+TEST(the_first_change_of_a_transaction_stays_with_the_others)
+{
+    uint64_t first = store_index(store) + 1;
+
+    write_keys("/hits /hits /app/name", 0, 1);
+    for (unsigned i = 0; i < FLOOD; i++)
+        write_keys("/hits", 0, 1);
+
+    const struct past_rule *recent = store_pin(store, 0)->recent;
+
+    ck_assert_ptr_nonnull(past_change_at(recent, first));
+    ck_assert_ptr_null(past_change_at(recent, first + 1));
+    ck_assert_ptr_nonnull(past_change_at(recent, first + 2));
+}
+
+TEST(a_deletion_beyond_the_limit_frees_the_earlier_changes_of_its_directory)
+{
+    const struct store_op op = {.verb = OP_DELETE, .flags = OP_RECURSIVE, .path = SPAN("/large")};
+    struct store_result r;
+
+    for (unsigned i = 0; i < 40; i++)
+        write_keys("/large/#", i, LIMIT / 30);
+    ck_assert_uint_gt(store_pin(store, 0)->recent->used, LIMIT / 2);
+    past_keep_begin(store, &(struct past_entry){.stamp_ns = NOW});
+    ck_assert_int_eq(store_apply(store, &op, NOW, &r), V2_OK);
+    ck_assert_ptr_null(past_keep_end(store));
+    store_publish(store);
+    ck_assert_uint_lt(store_pin(store, 0)->recent->used, LIMIT / 30);
+    ck_assert_uint_le(start_of("/app/port").index, before_slip);
+}
