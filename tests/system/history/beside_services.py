@@ -42,5 +42,29 @@ def test_if_match_ignores_only_the_temporary_keys_that_stay(m):
         assert (response.status, m.get(key + "/port")) == (status, "80" if status == 200 else "81"), (method, name, body)
 
 
+def test_if_match_fails_if_a_new_temporary_key_keeps_a_value_from_returning(m):
+    writes = [  # the key that a service creates before the plan, the one that it writes after the plan, and the status of the rollback
+        (None, "/was-value/beat", 412),
+        (None, "/deleted", 412),
+        (None, "/beat", 200),
+        ("/deleted", "/deleted", 200),
+    ]
+    for n, (before, after, status) in enumerate(writes):
+        key = "/app%d" % n
+        for name in "/was-value", "/deleted":
+            m.put(key + name, "1")
+        good = m.ask("PUT", "/v2/keys%s/port" % key, "value=80").json["node"]["modifiedIndex"]
+        for name in "/was-value", "/deleted":
+            assert m.ask("DELETE", "/v2/keys" + key + name).status == 200
+        m.put(key + "/was-value/child", "1")
+        m.put(key + "/port", "81")
+        if before:
+            m.put(key + before, "up&ttl=600")
+        plan = m.ask("POST", "/v2/history%s?dryRun&to=%d" % (key, good)).json
+        m.put(key + after, "up&ttl=600")
+        response = m.ask("POST", "/v2/history%s?to=%d" % (key, good), headers={"If-Match": '"%d"' % plan["treeIndex"]})
+        assert (response.status, m.get(key + "/port")) == (status, "80" if status == 200 else "81"), (before, after)
+
+
 if __name__ == "__main__":
     sys.exit(run(each=Member))
