@@ -116,6 +116,13 @@ def check_facts(member, top, name):
         assert (status, without(got, "expiration")) == (200, without(answer, "expiration")), request
 
 
+def check_reports(member):
+    """Each pull of the recording has delivered its files. The oldest programs had no pull."""
+    stored = member.timeless("/v2/keys/status?sorted=true", "root:rootpw")[1].get("node", {}).get("nodes", [])
+    shown = member.ctl("-u", "root:rootpw", "-o", "json", "rollout", status=0 if stored else 5).stdout.splitlines()
+    assert [("/status/" + r["name"], r["state"]) for r in map(json.loads, shown)] == [(node["key"], "current") for node in stored]
+
+
 def new_addresses(top):
     """The recorded ports may be taken. The new ones must not be those of the cluster, which runs at the same time."""
     recorded = " ".join(path.read_text("ascii") for path in pathlib.Path(top).glob("m?.flags"))
@@ -132,6 +139,7 @@ def test_one(top):
         wait_for(lambda: m.timeless("/v2/members")[1] == expected[ROUTES.index("/v2/members")], "the new client URL is not known")
         check_answers(m, expected)
         check_facts(m, top, "one")
+        check_reports(m)
         assert m.timeless("/v2/auth/enable") == (200, {"enabled": True})
         assert m.timeless("/v2/keys/cfg/0/key-100", "ann:annpw")[0] == 200
         assert m.timeless("/v2/keys/queue", "ann:annpw")[0] == 401
