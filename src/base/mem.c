@@ -118,6 +118,23 @@ static struct size_class {
     void *first;  /* each block begins with a pointer to the next */
 } classes[CLASS_OF(MEM_CACHED_BLOCK_BYTES) + 1];
 
+/* What all classes together have beyond MEM_CACHED_CLASS_BYTES, and how much they may have. */
+static atomic_size_t extra_bytes, extra_bytes_max;
+
+void mem_cache_allow_extra(size_t bytes)
+{
+    atomic_store(&extra_bytes_max, bytes);
+}
+
+/* Threads that come at the same time may each exceed the limit by one block. */
+static bool take_extra(size_t bytes)
+{
+    if (atomic_load(&extra_bytes) + bytes > atomic_load(&extra_bytes_max))
+        return false;
+    atomic_fetch_add(&extra_bytes, bytes);
+    return true;
+}
+
 /* The address sanitizer must see every free and every exact size. */
 static bool is_cached(size_t n)
 {
@@ -151,6 +168,8 @@ static void *class_take(size_t n)
 
     if (p != NULL) {
         memcpy(&c->first, p, sizeof(c->first));
+        if (c->bytes > MEM_CACHED_CLASS_BYTES)
+            atomic_fetch_sub(&extra_bytes, class_block_bytes(n));
         c->bytes -= class_block_bytes(n);
         __builtin_prefetch(c->first, 1);
     }
@@ -166,7 +185,8 @@ static bool class_keep(size_t n, void *p)
     if (!class_try_lock(c))
         return false;
 
-    bool has_room = c->bytes + class_block_bytes(n) <= MEM_CACHED_CLASS_BYTES;
+    bool has_room = c->bytes + class_block_bytes(n) <= MEM_CACHED_CLASS_BYTES ||
+                    take_extra(class_block_bytes(n));
 
     if (has_room) {
         memcpy(p, &c->first, sizeof(c->first));

@@ -33,7 +33,10 @@ void mem_trim(void);
  * and one thread frees what another has allocated. glibc is slow at this, because it caches only
  * seven blocks of a size for each thread. All threads share this cache; mem_trim empties it. */
 #define MEM_CACHED_BLOCK_BYTES 1032  /* larger blocks bypass the cache */
-#define MEM_CACHED_CLASS_BYTES 65536 /* kept of each size, at most */
+#define MEM_CACHED_CLASS_BYTES 65536 /* kept of each size */
+
+/* Lets the cache keep that many more bytes, of all sizes together. At first it keeps none. */
+void mem_cache_allow_extra(size_t bytes);
 
 /* Returns N bytes (mem_free_cached); never NULL. */
 void *mem_alloc_cached(size_t n) __attribute__((malloc));

@@ -48,29 +48,45 @@ TEST(a_shrunk_block_keeps_its_first_bytes)
     }
 }
 
-#define KEPT (MEM_CACHED_CLASS_BYTES / MEM_CACHED_BLOCK_BYTES)
+#define KEPT  (MEM_CACHED_CLASS_BYTES / MEM_CACHED_BLOCK_BYTES)
+#define EXTRA 10 /* blocks */
 
 /* The cache returns the newest block first, so the first one shows where it stopped taking them. */
-TEST(the_cache_keeps_blocks_up_to_its_limit, .unless = CP_ADDRESS_SANITIZER)
+static void check_that_it_keeps(size_t count)
 {
-    void *blocks[KEPT + 1];
+    void *blocks[KEPT + EXTRA + 1];
 
-    for (size_t i = 0; i <= KEPT; i++)
+    for (size_t i = 0; i <= count; i++)
         blocks[i] = mem_alloc_cached(MEM_CACHED_BLOCK_BYTES);
 
     /* If mem_trim left this block in the cache, there would be room for one less below. */
     mem_free_cached(mem_alloc_cached(MEM_CACHED_BLOCK_BYTES), MEM_CACHED_BLOCK_BYTES);
     mem_trim();
-    for (size_t i = 0; i <= KEPT; i++)
+    for (size_t i = 0; i <= count; i++)
         mem_free_cached(blocks[i], MEM_CACHED_BLOCK_BYTES);
-    for (size_t i = KEPT; i-- > 0;) {
+    for (size_t i = count; i-- > 0;) {
         void *p = mem_alloc_cached(MEM_CACHED_BLOCK_BYTES);
 
         ck_assert_ptr_eq(p, blocks[i]);
         blocks[i] = p;
     }
-    for (size_t i = 0; i < KEPT; i++)
+    for (size_t i = 0; i < count; i++)
         mem_free_cached(blocks[i], MEM_CACHED_BLOCK_BYTES);
+}
+
+TEST(the_cache_keeps_blocks_up_to_its_limit, .unless = CP_ADDRESS_SANITIZER)
+{
+    check_that_it_keeps(KEPT);
+}
+
+/* The second check needs the room that the first one has used. */
+TEST(the_cache_keeps_extra_blocks_while_it_may, .unless = CP_ADDRESS_SANITIZER)
+{
+    mem_cache_allow_extra((size_t)EXTRA * MEM_CACHED_BLOCK_BYTES);
+    check_that_it_keeps(KEPT + EXTRA);
+    check_that_it_keeps(KEPT + EXTRA);
+    mem_cache_allow_extra(0);
+    check_that_it_keeps(KEPT);
 }
 
 /* Each block is filled with its own size. */
