@@ -92,6 +92,8 @@ def test_a_refused_start_leaves_the_file():
     with Member(*SNAPSHOTS) as m:
         good = slip(m)
         take_snapshot(m)
+        slip(m, "/damaged")  # a slow snapshot leaves the first slip in an older segment
+        m.put("/last")
         assert m.stop() == 0
         segment = max(pathlib.Path(m.data, "member/wal").glob("*.wal"))
         sound = segment.read_bytes()
