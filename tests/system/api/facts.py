@@ -9,6 +9,7 @@ import time
 
 from lib.harness import run, wait_for
 from lib.member import Member, NamedEtcd, Proxy, copse
+from system.ctl.helpers.meddler import refusing
 
 FACTS = {"mode", "version", "modifiedTime", "leased"}
 
@@ -80,11 +81,25 @@ def test_a_write_without_a_mode_keeps_it(m):
     assert facts(m, "/k", "facts=mode") == {}
 
 
+def test_an_in_order_key_takes_a_mode(m):
+    assert facts(m, m.ask("POST", "/v2/keys/q", "value=1&mode=600").json["node"]["key"], "facts=mode") == {"mode": "600"}
+
+
 def test_a_mode_needs_only_the_permission_to_write(m):
     m.enable_accounts(ann=([], ["/k"]))
     m.ctl("-u", "ann:annpw", "set", "--mode", "600", "/k", "1")
     assert facts(m, "/k", "facts=mode") == {"mode": "600"}
     assert "cannot keep modes" not in m.ctl("-u", "ann:wrong", "set", "--mode", "644", "/k", "1", status=4).stderr
+    assert "X-Copse-Facts" not in m.ask("GET", "/v2/keys/k", user="ann:annpw").headers
+    assert m.ask("GET", "/v2/keys/k?facts", user="root:rootpw").headers.get_all("X-Copse-Facts") == ["leased, mode, version, modifiedTime"]
+
+
+def test_a_failed_question_is_not_taken_for_a_server_without_modes(m):
+    with refusing(m, "GET /v2/keys") as gateway:
+        for words, text in (("set", "--mode", "600", "/k"), "1"), (("import",), '{"key":"/k","value":"1","mode":"600"}\n'):
+            error = gateway.ctl(*words, input=text, status=4).stderr
+            assert "the gateway refuses" in error and "cannot keep modes" not in error
+    assert m.get("/k") is None
 
 
 def test_a_bad_mode_writes_nothing(m):
@@ -93,7 +108,7 @@ def test_a_bad_mode_writes_nothing(m):
         assert m.ask("PUT", "/v2/keys/k", "value=1&mode=" + mode).status == 400
         assert m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/k", "value": "1", "mode": mode}]}).status == 400
         assert "--mode must be" in m.ctl("set", "--mode", mode, "/k", "1", status=1).stderr
-    for form in "dir=true&", "refresh=true&ttl=900&value=&", "":
+    for form in "dir=true&", "dir=true&value=1&", "refresh=true&ttl=900&value=&", "":
         assert "only be written with a value" in m.ask("PUT", "/v2/keys/k", form + "mode=700").text
     for fields in {"dir": True}, {}:
         step = {"action": "set", "key": "/k", "mode": "700", **fields}
@@ -104,6 +119,7 @@ def test_a_bad_mode_writes_nothing(m):
 def test_the_name_etcd_ignores_an_unknown_mode(_):
     with NamedEtcd() as m:
         assert m.ask("PUT", "/v2/keys/k", "value=1&mode=private").status == 201 and facts(m, "/k", "facts=mode") == {}
+        assert m.ask("DELETE", "/v2/keys/k?mode=600").status == 200
 
 
 def test_a_raw_value_has_its_time_once_that_second_is_over(m):

@@ -180,7 +180,7 @@ def test_a_closed_file_that_is_copied_closes_no_other_and_cannot_be_included():
         m.store({"conf.jq": ".port"}, "/templates")
         m.ctl("set", "--mode", "600", "/templates/login.json", '"secret"')
         assert pulled(m, *options) == {"conf": "644", "login.json": "600"}
-        m.store({"conf.jq": 'import "login" as $login; $login[0]'}, "/templates")
+        m.store({"conf.jq": 'import "login" as $login; $login[0]', "plain": "text"}, "/templates")
         m.fails(6, "to include a closed or encrypted file, begin its name with _", *options)
         m.ctl("set", "--mode", "644", "/templates/login.json", '"public"')
         assert pulled(m, *options)["conf"] == "644" and content(m.dest)["conf"] == b"public\n"

@@ -141,6 +141,8 @@ def test_mistakes_are_refused(m):
     good = transaction(m, "/g", ("port", "81"))
     for body in {"then": good["then"]}, {"if": good["if"]}, {**good, "else": []}, {**good, "then": [{"action": "set", "key": "/gg"}]}:
         assert refusal(m.ask("POST", "/v2/trials", body)) == (400, 209), body
+    for action in "append", "incr":
+        assert "a trial takes no" in m.ask("POST", "/v2/trials", {**good, "then": [{"action": action, "key": "/g/n", "value": "1"}]}).text
     assert refusal(m.ask("POST", "/v2/trials?ttl=5", good)) == (400, 209)
     assert refusal(m.ask("DELETE", "/v2/trials/7?dryRun=true")) == (400, 209)
     assert refusal(m.ask("POST", "/v2/trials", transaction(m, "/g", ("file/below", "1")))) == (400, 104)

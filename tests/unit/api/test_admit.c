@@ -333,6 +333,9 @@ TEST(under_the_name_etcd_a_guest_gets_no_more_than_from_etcd)
     ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/app?recursive=true&hidden=true", ""), 401);
     ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/app?recursive=true&at=1", ""), 401);
     ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/app?depth=2", ""), 401);
+    api.policy.guest_needs_no_star = false;
+    ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/app?recursive=true", ""), 401);
+    api.policy.guest_needs_no_star = true;
     allow("/app/*", "");
     ck_assert_int_eq(ask(V2_M_GET, "/v2/keys/app?recursive=true&hidden=true", ""), 401);
     allow("/app /app/*", "");

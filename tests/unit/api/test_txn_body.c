@@ -3,6 +3,8 @@
 
 #include "api/keys/txn_body.h"
 
+#define WINDOW_RULE "\"window\" takes a whole number of seconds from 1 on, in place of \"ttl\""
+
 static const struct {
     const char *body;
     enum v2_code code;
@@ -47,6 +49,13 @@ static const struct {
      "then[0]: \"dir\" cannot be used with \"get\""},
     {"{\"then\":[{\"action\":\"update\",\"key\":\"/a\",\"lease\":\"/l\"}]}", V2_INVALID_FIELD,
      "then[0]: \"lease\" cannot be used with \"update\""},
+    {"{\"then\":[{\"action\":\"set\",\"key\":\"/a\",\"dir\":true,\"value\":\"\",\"mode\":\"700\"}]"
+     "}",
+     V2_INVALID_FIELD, "then[0]: \"mode\" can only be written with a value"},
+    {"{\"then\":[{\"action\":\"incr\",\"key\":\"/a\",\"value\":\"1\",\"window\":0}]}",
+     V2_INVALID_FIELD, "then[0]: " WINDOW_RULE},
+    {"{\"then\":[{\"action\":\"incr\",\"key\":\"/a\",\"value\":\"1\",\"window\":1,\"ttl\":1}]}",
+     V2_INVALID_FIELD, "then[0]: " WINDOW_RULE},
     {"{\"then\":[{\"action\":\"set\",\"key\":\"/a/b\"},{\"action\":\"delete\",\"key\":\"/a\"}]}",
      V2_INVALID_FIELD, "then[1]: its key is, or contains, another key of the list"},
     {"{\"then\":[{\"action\":\"set\",\"key\":\"/l\",\"lease\":\"/l\"}]}", V2_INVALID_FIELD,

@@ -1,0 +1,83 @@
+/* /v2/pop: what a member does when its tree is older or newer than the request expects. No
+ * transaction is applied here. */
+#include "rig.h"
+
+#include "base/clock.h"
+#include "data/codec/command.h"
+#include "data/codec/txn.h"
+
+#define FIRST  "/q/00000000000000000001"
+#define SECOND "/q/00000000000000000002"
+#define CLAIM  "/q/_copse-claim-00000000000000000001"
+
+TEST_DEFAULTS(.setup = api_setup, .teardown = api_teardown);
+
+/* Each test counts the indexes of its writes from 1. */
+static void apply(enum op_verb verb, const char *key)
+{
+    struct store_result r;
+    const struct store_op op = {.verb = verb, .path = span_of(key)};
+    ck_assert_int_eq(store_apply(engine.store, &op, engine.now_ns, &r), V2_OK);
+    store_publish(engine.store);
+}
+
+/* Checks that OUT proposes a transaction whose conditions hold now, and lets it fail. */
+static void check_proposal(struct api_result *out)
+{
+    struct command c;
+    SCOPED(txn) t = {0};
+    SCOPED(buf) cause = {0};
+    ck_assert_int_eq(out->outcome, API_PROPOSE);
+    ck_assert_int_eq(command_decode(blob_span(out->proposal->command), &c, NULL), 0);
+    ck_assert(txn_unpack(c.kind, c.txn, &t));
+    ck_assert(txn_conditions_hold(&t, store_pin(engine.store, 0), &cause));
+    store_unpin(engine.store, 0);
+    out->proposal->code = V2_RAFT_INTERNAL;
+    api_write_reply(&out->proposal, &out->reply);
+    api_reply_fini(&out->reply);
+}
+
+/* Another member may have given the receipt, for a claim or a job that this one does not have yet.
+ */
+TEST(a_receipt_waits_for_a_current_tree_unless_claim_and_job_fit, .times = 3)
+{
+    static const char *const receipts[] = {"/v2/pop" FIRST "?prevIndex=1&createdIndex=2",
+                                           "/v2/pop" FIRST "?prevIndex=1&createdIndex=4",
+                                           "/v2/pop" FIRST "?prevIndex=3&createdIndex=2"};
+    struct api_result out;
+    engine.shared = true;
+    apply(OP_PUT, FIRST);
+    apply(OP_PUT, CLAIM);
+    api_handle(&api, 0,
+               &(struct api_request){.method = V2_M_DELETE, .target = span_of(receipts[_i])}, &out);
+    if (_i == 0) {
+        check_proposal(&out);
+    } else {
+        ck_assert_int_eq(out.outcome, API_READ);
+        api_read_forget(&out.read);
+    }
+}
+
+/* What happens after the engine has reserved the first job for a waiter, and before it is taken. */
+static const struct {
+    enum op_verb verb;
+    const char *key;
+} races[] = {{OP_PUT, "/other"}, {OP_DELETE, FIRST}, {OP_PUT, FIRST}, {OP_PUT, CLAIM}};
+
+TEST(a_waiter_takes_a_job_that_is_still_free_and_leaves_no_reservation, .times = CP_COUNT(races))
+{
+    struct api_request rq = {.method = V2_M_POST,
+                             .target = SPAN("/v2/pop/q?timeout=3600"),
+                             .begin_ns = clock_mono_ns(&clock_system)};
+    struct api_result out;
+    api_handle(&api, 0, &rq, &out);
+    ck_assert_int_eq(out.outcome, API_READ);
+    apply(OP_PUT, FIRST);
+    apply(OP_PUT, SECOND);
+    ck_assert(out.read->is_due(out.read, store_pin(engine.store, 0), 0));
+    store_unpin(engine.store, 0);
+    apply(races[_i].verb, races[_i].key);
+
+    api_read_reply(&api, 0, &rq, &out.read, &out);
+    check_proposal(&out);
+}
