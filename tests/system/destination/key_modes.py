@@ -7,7 +7,7 @@ import struct
 import sys
 
 from lib.acl import packed_acl
-from lib.harness import needs, run
+from lib.harness import needs, run, wait_for
 from lib.probes import needs_other_users, skipped_if_refused
 from system.pull.helpers.machine import REPORT, Machine, content
 from system.templates.helpers.repository import needs_jinja
@@ -253,12 +253,28 @@ def test_the_owner_gets_a_closed_file_and_the_group_only_what_the_key_allows():
 def test_opening_the_file_of_a_closed_key_is_an_edit():
     with Machine() as m:
         store(m, plain="644", secret="600")
+        m.put("/web/directory/file")
         with m.watch("--heartbeat", "100ms", *REPORT) as pull:
             pull.says("index")
             (m.dest / "plain").chmod(0o600)
             (m.dest / "secret").chmod(0o644)
             pull.says('"secret": changed by hand')
-            assert '"plain"' not in pull.text()
+            wait_for(lambda: m.report().get("state") == "edited", "the report names no edit")
+            assert '"plain"' not in pull.text() and '"directory"' not in pull.text()
+            (m.dest / "secret").chmod(0o600)
+            wait_for(lambda: m.report()["state"] == "current", "the report still names an edit")
+
+
+def test_a_damaged_list_of_programs_stops_pull_until_it_is_removed():
+    with Machine() as m:
+        store(m, script="755")
+        m.pull()
+        programs = m.home / ".dest.copse/programs"
+        programs.write_text("?")
+        store(m, script="644")
+        m.fails(1, "programs is damaged; remove it")
+        programs.unlink()
+        assert pulled(m) == {"script": "755"}
 
 
 if __name__ == "__main__":

@@ -46,6 +46,7 @@ def test_if_match_fails_if_a_new_temporary_key_keeps_a_value_from_returning(m):
     writes = [  # the key that a service creates before the plan, the one that it writes after the plan, and the status of the rollback
         (None, "/was-value/beat", 412),
         (None, "/deleted", 412),
+        ("/zone/beat", "/deleted", 412),
         (None, "/beat", 200),
         ("/deleted", "/deleted", 200),
     ]

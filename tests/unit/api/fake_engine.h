@@ -17,6 +17,7 @@ struct engine {
     _Atomic int64_t now_ns;
     int64_t wall_offset_ns;
     bool leader, log_full, loading, starting, catching_up, turns_reads_away;
+    uint32_t level;
     unsigned condition; /* further ailments */
     bool full;   /* takes no write */
     bool shared; /* with other members: quorum reads have to be confirmed */

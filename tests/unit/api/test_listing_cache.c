@@ -5,7 +5,8 @@
 
 #include <stdio.h>
 
-#define DIR "/v2/keys/d"
+#define DIR    "/v2/keys/d"
+#define OBJECT "?raw&recursive=true"
 
 static struct api_reply get(const char *target)
 {
@@ -107,6 +108,13 @@ TEST(changes_and_ttl)
     ck_assert(!becomes_shared(all) && becomes_shared(DIR));
     put(DIR "?dir=true&prevExist=true&ttl=5");
     ck_assert(!becomes_shared(DIR));
+}
+
+TEST(a_value_that_is_not_utf8_keeps_only_an_object_from_being_shared)
+{
+    ck_assert(becomes_shared(DIR OBJECT));
+    put(DIR "/k0?value=%FF");
+    ck_assert(!becomes_shared(DIR OBJECT) && becomes_shared(DIR));
 }
 
 TEST(slow_readers_count)
