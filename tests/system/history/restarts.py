@@ -74,7 +74,7 @@ def test_restarts_keep_each_change_once():
             after = m.read("/v2/history/?keys")["changes"]
             assert [{**change, "time": 0} for change in after] == [{**change, "time": 0} for change in before]
         m.ctl("rollback", "/app/port")
-        assert m.get("/app/port") == "80"
+        assert m.get("/app/port") == "80" and "history.not_" not in m.log()
 
 
 def test_a_crash_leaves_the_changes_since_the_last_snapshot():

@@ -96,11 +96,16 @@ def test_a_mode_is_refused_until_then(_):
         assert "--ignore-modes" in m.ctl("import", input=line, status=1).stderr
         assert m.index() == index
         assert m.ctl("import", "--ignore-modes", input=line).stdout.startswith("2 written")
+        m.enable_accounts(ann=([], ["/k"]))
+        assert "finish-upgrade" in m.ctl("-u", "ann:annpw", "set", "--mode", "600", "/k", "1", status=4).stderr
 
 
 def test_a_member_of_the_last_release_gets_no_mode_to_ignore(old):
     """Also not from an account that may only write."""
     with Member(program=old) as m:
+        m.put("/value")
+        for key in "/k", "/value/below":
+            assert "cannot keep modes" in m.ctl("set", "--mode", "600", key, "1", status=4).stderr
         m.enable_accounts(ann=([], ["/k"]))
         for user in "root:rootpw", "ann:annpw":
             m.ctl("-u", user, "set", "--mode", "600", "/k", "1", status=4)

@@ -21,8 +21,9 @@ static void apply(enum op_verb verb, const char *key)
     store_publish(engine.store);
 }
 
-/* Checks that OUT proposes a transaction whose conditions hold now, and lets it fail. */
-static void check_proposal(struct api_result *out)
+/* Checks that OUT proposes a transaction whose conditions hold now, and lets it fail.
+ * Returns the modifiedIndex that its first condition asks for. */
+static uint64_t check_proposal(struct api_result *out)
 {
     struct command c;
     SCOPED(txn) t = {0};
@@ -35,6 +36,7 @@ static void check_proposal(struct api_result *out)
     out->proposal->code = V2_RAFT_INTERNAL;
     api_write_reply(&out->proposal, &out->reply);
     api_reply_fini(&out->reply);
+    return t.condition[0].modified;
 }
 
 /* Another member may have given the receipt, for a claim or a job that this one does not have yet.
@@ -44,17 +46,20 @@ TEST(a_receipt_waits_for_a_current_tree_unless_claim_and_job_fit, .times = 3)
     static const char *const receipts[] = {"/v2/pop" FIRST "?prevIndex=1&createdIndex=2",
                                            "/v2/pop" FIRST "?prevIndex=1&createdIndex=4",
                                            "/v2/pop" FIRST "?prevIndex=3&createdIndex=2"};
+    const struct api_request rq = {.method = V2_M_DELETE, .target = span_of(receipts[_i])};
     struct api_result out;
     engine.shared = true;
     apply(OP_PUT, FIRST);
     apply(OP_PUT, CLAIM);
-    api_handle(&api, 0,
-               &(struct api_request){.method = V2_M_DELETE, .target = span_of(receipts[_i])}, &out);
-    if (_i == 0) {
-        check_proposal(&out);
+    api_handle(&api, 0, &rq, &out);
+    ck_assert_int_eq(out.outcome, _i == 0 ? API_PROPOSE : API_READ);
+    if (_i > 0)
+        api_read_reply(&api, 0, &rq, &out.read, &out);
+    if (_i == 1) {
+        ck_assert_int_eq(out.reply.status, 412);
+        api_reply_fini(&out.reply);
     } else {
-        ck_assert_int_eq(out.outcome, API_READ);
-        api_read_forget(&out.read);
+        check_proposal(&out);
     }
 }
 
@@ -64,20 +69,38 @@ static const struct {
     const char *key;
 } races[] = {{OP_PUT, "/other"}, {OP_DELETE, FIRST}, {OP_PUT, FIRST}, {OP_PUT, CLAIM}};
 
-TEST(a_waiter_takes_a_job_that_is_still_free_and_leaves_no_reservation, .times = CP_COUNT(races))
+/* Lets RQ wait until the engine has reserved the first of two jobs for it. */
+static void wait_for_first(struct api_request *rq, struct api_result *out)
 {
-    struct api_request rq = {.method = V2_M_POST,
-                             .target = SPAN("/v2/pop/q?timeout=3600"),
-                             .begin_ns = clock_mono_ns(&clock_system)};
-    struct api_result out;
-    api_handle(&api, 0, &rq, &out);
-    ck_assert_int_eq(out.outcome, API_READ);
+    *rq = (struct api_request){.method = V2_M_POST,
+                               .target = SPAN("/v2/pop/q?timeout=3600"),
+                               .begin_ns = clock_mono_ns(&clock_system)};
+    api_handle(&api, 0, rq, out);
+    ck_assert_int_eq(out->outcome, API_READ);
     apply(OP_PUT, FIRST);
     apply(OP_PUT, SECOND);
-    ck_assert(out.read->is_due(out.read, store_pin(engine.store, 0), 0));
+    ck_assert(out->read->is_due(out->read, store_pin(engine.store, 0), 0));
     store_unpin(engine.store, 0);
-    apply(races[_i].verb, races[_i].key);
+}
 
+TEST(a_waiter_takes_a_job_that_is_still_free, .times = CP_COUNT(races))
+{
+    struct api_request rq;
+    struct api_result out;
+    wait_for_first(&rq, &out);
+    apply(races[_i].verb, races[_i].key);
     api_read_reply(&api, 0, &rq, &out.read, &out);
     check_proposal(&out);
+}
+
+TEST(a_waiter_leaves_a_replaced_job_to_whoever_has_reserved_it)
+{
+    struct api_request rq;
+    struct api_result out, rival;
+    wait_for_first(&rq, &out);
+    apply(OP_PUT, FIRST);
+    api_handle(&api, 0, &rq, &rival);
+    api_read_reply(&api, 0, &rq, &out.read, &out);
+    ck_assert_uint_eq(check_proposal(&rival), 3);
+    ck_assert_uint_eq(check_proposal(&out), 2);
 }

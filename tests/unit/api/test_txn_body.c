@@ -101,6 +101,17 @@ TEST(read)
     txn_body_fini(&b);
 }
 
+TEST(a_window_is_a_ttl_that_does_not_move)
+{
+    struct txn_body b;
+    ck_assert_int_eq(txn_body_read(SPAN("{\"then\":[{\"action\":\"incr\",\"key\":\"/a\","
+                                        "\"value\":\"1\",\"window\":1}]}"),
+                                   &b),
+                     V2_OK);
+    ck_assert_uint_eq(b.txn.then.op[0].op.flags, OP_HAS_TTL | OP_WINDOW);
+    txn_body_fini(&b);
+}
+
 /* N items of the list NAME, each ITEM with a number in its key. */
 static enum v2_code read_many(const char *name, const char *item, unsigned n)
 {
