@@ -184,6 +184,7 @@ void fx_free_done(void)
     for (unsigned i = 0; i < fx.n_done; i++) {
         event_unref(fx.done[i]->event);
         blob_unref(fx.done[i]->member.info);
+        accounts_unref(fx.done[i]->account.after);
         buf_fini(&fx.done[i]->cause);
         mem_free(fx.done[i]);
     }
