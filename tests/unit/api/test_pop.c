@@ -67,7 +67,8 @@ TEST(a_receipt_waits_for_a_current_tree_unless_claim_and_job_fit, .times = 3)
 static const struct {
     enum op_verb verb;
     const char *key;
-} races[] = {{OP_PUT, "/other"}, {OP_DELETE, FIRST}, {OP_PUT, FIRST}, {OP_PUT, CLAIM}};
+    uint64_t taken_index;
+} races[] = {{OP_PUT, CLAIM, 2}, {OP_DELETE, FIRST, 2}, {OP_PUT, FIRST, 3}, {OP_PUT, "/other", 1}};
 
 /* Lets RQ wait until the engine has reserved the first of two jobs for it. */
 static void wait_for_first(struct api_request *rq, struct api_result *out)
@@ -90,7 +91,7 @@ TEST(a_waiter_takes_a_job_that_is_still_free, .times = CP_COUNT(races))
     wait_for_first(&rq, &out);
     apply(races[_i].verb, races[_i].key);
     api_read_reply(&api, 0, &rq, &out.read, &out);
-    check_proposal(&out);
+    ck_assert_uint_eq(check_proposal(&out), races[_i].taken_index);
 }
 
 TEST(a_waiter_leaves_a_replaced_job_to_whoever_has_reserved_it)
