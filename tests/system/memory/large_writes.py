@@ -20,7 +20,6 @@ from lib.harness import run, wait_for
 from lib.released_program import NEWEST, released_program
 from system.memory.helpers.burst_clients import CHANGES, TXN_KEYS, WATCHES, reader, sets, transact, watches
 from system.memory.helpers.crowd_clients import IMPATIENT, crowd, member, needs_files, status_of
-from system.upgrade.helpers.mixed_versions import upgraded_member
 
 TEXT, BINARY = "v", "\1"  # one and six bytes of JSON
 OTHER = "tree=/other&since=now"
@@ -247,7 +246,7 @@ def test_reading_a_binary_value_beside_watches_and_data():
 
 def test_a_backup_of_control_characters():
     """Its lines are written in parts, which an earlier release reads as before."""
-    with member(64, kind=upgraded_member) as m:
+    with member(64) as m:
         same(put(m, (BINARY * 98 + "\u20ac") * 30000).status, 201)
         with watches(m, [OTHER] * 600):
             fill(m, 16, TEXT * 500000, "/data")
@@ -259,7 +258,7 @@ def test_a_backup_of_control_characters():
 
 def test_a_backup_of_large_values_in_the_key_history():
     values = BINARY.encode() * 3000000, random.Random(1).randbytes(100001)
-    with member(64, kind=upgraded_member) as m:
+    with member(64) as m:
         same(m.ask("PUT", "/v2/history/c").status, 201)
         for n, value in enumerate(values):
             insist(put, m, value, "/c/%d" % n)

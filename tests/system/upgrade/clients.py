@@ -9,7 +9,7 @@ from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, copse
-from lib.released_program import NEWEST, released_program
+from lib.released_program import LEVEL_5, NEWEST, released_program
 from system.disk.helpers.slow_disk import frozen_disk, launch_on_slow_disk
 from system.upgrade.helpers.busy_clients import BusyClients
 from system.upgrade.helpers.mixed_versions import start_known
@@ -19,6 +19,17 @@ NEW = os.path.abspath(Member.program)
 
 def endpoints(g):
     return ",".join(m.url for m in g.all)
+
+
+def start_at_level_5(g, program):
+    """Starts a cluster of PROGRAM whose last upgrade is not finished."""
+    for m in g.all:
+        m.program = released_program(LEVEL_5)
+    start_known(g)
+    for m in g.all:
+        assert m.stop() == 0
+        m.program = program
+    start_known(g)
 
 
 def finishing(g):
@@ -52,9 +63,7 @@ def test_nothing_is_lost_or_done_twice(old):
         g.start(leader)
 
     with Cluster(3, "--snapshot-count", "200") as g, BusyClients(g.top, "--endpoints", endpoints(g)) as clients:
-        for m in g.all:
-            m.program = old
-        start_known(g)
+        start_at_level_5(g, old)
         clients.start(old)
         for program in NEW, old, NEW:
             for m in g.all:
@@ -77,9 +86,7 @@ def test_nothing_is_lost_or_done_twice(old):
 
 def test_the_leader_is_killed_while_it_stores_the_end_of_the_upgrade(old):
     with Cluster(3, "--election-timeout", "3000") as g:  # an election would write too
-        for m in g.all:
-            m.program = old
-        start_known(g)
+        start_at_level_5(g, old)
         g.all[0].insist("/k", "old")
         for m in g.all:
             assert m.stop() == 0

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow
-"""A cluster of the last release keeps its feature level until `member finish-upgrade`. Until then, nothing needs the new one."""
+"""A cluster of version 3.0.0 keeps feature level 5 until `member finish-upgrade`. Until then, nothing needs the new one."""
 import os
 import pathlib
 import subprocess
@@ -9,7 +9,7 @@ import sys
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member
-from lib.released_program import NEWEST, released_program
+from lib.released_program import LEVEL_5, released_program
 from system.ctl.helpers.meddler import refusing
 from system.push.helpers.work_tree import write
 from system.upgrade.helpers.mixed_versions import start_known, upgraded_member
@@ -100,7 +100,7 @@ def test_a_mode_is_refused_until_then(_):
         assert "finish-upgrade" in m.ctl("-u", "ann:annpw", "set", "--mode", "600", "/k", "1", status=4).stderr
 
 
-def test_a_member_of_the_last_release_gets_no_mode_to_ignore(old):
+def test_a_member_of_3_0_0_gets_no_mode_to_ignore(old):
     """Also not from an account that may only write."""
     with Member(program=old) as m:
         m.put("/value")
@@ -112,7 +112,7 @@ def test_a_member_of_the_last_release_gets_no_mode_to_ignore(old):
         assert m.get("/k") is None
 
 
-def test_until_then_push_refuses_what_the_last_release_has_refused(old):
+def test_until_then_push_refuses_what_3_0_0_has_refused(old):
     """That is only the creation of a key."""
     def push(server, *words):
         return subprocess.run([server.program, *server.ctl_words("push", *words)[1:]], capture_output=True, check=False).returncode
@@ -132,7 +132,7 @@ def test_until_then_push_refuses_what_the_last_release_has_refused(old):
         assert m.node("/new/values.yaml-key/a?facts")["mode"] == "640"
 
 
-def test_a_member_of_the_last_release_must_list_its_leases(old):
+def test_a_member_of_3_0_0_must_list_its_leases(old):
     """Its listings do not mark them."""
     with Member(program=old) as m, refusing(m, "GET /v2/leases") as gateway:
         assert m.ask("POST", "/v2/leases/web/lock", "ttl=900&value=held").status == 201
@@ -147,4 +147,4 @@ def test_a_member_of_the_last_release_must_list_its_leases(old):
 
 if __name__ == "__main__":
     os.umask(0o022)
-    sys.exit(run(jobs=3, args=[released_program(NEWEST)]))
+    sys.exit(run(jobs=3, args=[released_program(LEVEL_5)]))

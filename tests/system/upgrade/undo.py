@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 # suites: slow
-"""Until an upgrade is finished, a rollback stores nothing that the last release cannot read. Its changes keep their kinds after that."""
+"""Until an upgrade is finished, a rollback stores nothing that a release of feature level 5 cannot read. Its changes keep their kinds after that."""
 import sys
 
 from lib.harness import run
 from lib.member import Member
-from lib.released_program import NEWEST, released_program
+from lib.released_program import LEVEL_5, released_program
 from system.upgrade.helpers.mixed_versions import upgraded_member
 
 
@@ -28,7 +28,7 @@ def test_rollbacks_before_and_after_the_end_of_an_upgrade():
         m.ctl("mv", "/app/old", "/app/new")
         check()
         assert b'"kind"' not in m.ask("GET", "/v2/backup").body
-        restart(released_program(NEWEST))
+        restart(released_program(LEVEL_5))
         assert m.get("/app/port") == "80" and m.get("/app/new") == "x"
 
         restart(Member.program)

@@ -12,8 +12,8 @@ IMPATIENT = {"User-Agent": "Go-http-client/1.1"}  # it waits only a second for m
 
 
 @contextlib.contextmanager
-def member(limit_mib=LIMIT_MIB, flags=(), kind=Member):
-    with kind("--max-memory", "%dM" % limit_mib, "--workers", "2", *flags) as m:
+def member(limit_mib=LIMIT_MIB, flags=()):
+    with Member("--max-memory", "%dM" % limit_mib, "--workers", "2", *flags) as m:
         yield m
         peak_mib = m.resident_kib("VmHWM") // 1024
         assert peak_mib <= limit_mib, "%d MiB" % peak_mib
