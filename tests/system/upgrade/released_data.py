@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow long
 """Data directories that released programs wrote, and left at a kill -9: this program opens them, whole.
 
-  COPSE=src/copse released_data.py [NAME ...]
+  COPSE=src/copse released_data.py [--last-release] [NAME ...]
 
 released/VERSION.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
 Since 3.1.0 it also has a member that was stopped (`stopped`), and in NAME.facts further requests with their responses.
 tools/record-data writes such an archive. One that it writes with this program is opened too, which tests the tool.
+With --last-release, only the archives of that release are opened.
 The cluster runs at the addresses that its members know, in a network of its own; skipped where none can be made.
 """
 import copy
@@ -25,11 +26,13 @@ from lib import harness
 from lib.harness import wait_for
 from lib.member import Member, free_url
 from lib.own_network import own_network
+from lib.released_program import NEWEST
 from system.time.helpers.wrong_clock import LIBRARY, needs_faketime
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROUTES = ["/v2/keys/?recursive=true&sorted=true", "/v2/keys/_hidden?recursive=true&sorted=true",
           "/v2/keys/queue?recursive=true&sorted=true", "/v2/members"]
+FURTHER_AT = len(ROUTES) + 3  # where the answers to further_requests() begin
 
 
 class Released(Member):
@@ -55,9 +58,13 @@ class Released(Member):
         return status, json.loads(body, object_hook=lambda o: {k: v for k, v in o.items() if k != "ttl"})
 
 
-def answers(top, name):
-    """The recorded ones, in the order of ROUTES; the leases if that program had any, then likewise the histories of
-    /web and /cfg5, and the state of /web at /pushed-at; last an event of the past."""
+def further_requests(top):
+    """An archive without NAME.facts may list them in the file `more`, after the leases and the two histories."""
+    path = pathlib.Path(top, "more")
+    return path.read_text("ascii").split()[3:] if path.exists() else []
+
+
+def all_answers(top, name):
     with open(os.path.join(top, name + ".answers"), encoding="utf-8") as f:
         text, at, found = f.read(), 0, []
     while at < len(text.rstrip()):
@@ -65,6 +72,14 @@ def answers(top, name):
         while at < len(text) and text[at].isspace():
             at += 1
         found.append(value)
+    return found
+
+
+def answers(top, name):
+    """The recorded ones, in the order of ROUTES; the leases if that program had any, then likewise the histories of
+    /web and /cfg5, and the state of /web at /pushed-at; last an event of the past."""
+    found = all_answers(top, name)
+    del found[FURTHER_AT:FURTHER_AT + len(further_requests(top))]
     assert len(found) - len(ROUTES) - 1 in {"members": [0], "leases": [1], "action": [3, 4]}[min(found[-2])], len(found)
     return found
 
@@ -111,7 +126,8 @@ def check_answers(member, expected):
 def check_facts(member, top, name):
     """check_answers compares the expirations."""
     path = pathlib.Path(top, name + ".facts")
-    for request, answer in json.loads(path.read_text("utf-8")).items() if path.exists() else ():
+    facts = json.loads(path.read_text("utf-8")).items() if path.exists() else zip(further_requests(top), all_answers(top, name)[FURTHER_AT:])
+    for request, answer in facts:
         status, got = member.timeless("/v2/" + request, "root:rootpw")
         assert (status, without(got, "expiration")) == (200, without(answer, "expiration")), request
 
@@ -121,6 +137,12 @@ def check_reports(member):
     stored = member.timeless("/v2/keys/status?sorted=true", "root:rootpw")[1].get("node", {}).get("nodes", [])
     shown = member.ctl("-u", "root:rootpw", "-o", "json", "rollout", status=0 if stored else 5).stdout.splitlines()
     assert [("/status/" + r["name"], r["state"]) for r in map(json.loads, shown)] == [(node["key"], "current") for node in stored]
+
+
+def check_held_claim(member):
+    """If the recording has this queue, a worker held its first job."""
+    if member.timeless("/v2/keys/jobs6", "root:rootpw")[0] == 200:
+        assert member.ask("POST", "/v2/pop/jobs6?raw", user="root:rootpw").text == "job2"
 
 
 def new_addresses(top):
@@ -140,6 +162,7 @@ def test_one(top):
         check_answers(m, expected)
         check_facts(m, top, "one")
         check_reports(m)
+        check_held_claim(m)
         assert m.timeless("/v2/auth/enable") == (200, {"enabled": True})
         assert m.timeless("/v2/keys/cfg/0/key-100", "ann:annpw")[0] == 200
         assert m.timeless("/v2/keys/queue", "ann:annpw")[0] == 401
@@ -175,21 +198,31 @@ def three(_top):
     raise harness.Skipped("no network of its own")
 
 
+def record_with_this_program(scratch):
+    archive = os.path.join(tempfile.mkdtemp(dir=scratch), "ours.tar.xz")
+    subprocess.run([os.path.join(HERE, "../../../tools/record-data"), os.environ["COPSE"], archive], check=True)
+    return archive
+
+
 def main():
+    only_last = sys.argv[1:2] == ["--last-release"]
+    names = sys.argv[2:] if only_last else sys.argv[1:]
+    archives = sorted(glob.glob(os.path.join(HERE, "released", (NEWEST if only_last else "") + "*.tar.xz")))
+    assert archives
     scratch = tempfile.mkdtemp(prefix="copse-released-")
     try:
         tests = harness.cases()
         if not own_network(scratch):
             tests[tests.index(test_three)] = three
         status = 0
-        ours = os.path.join(tempfile.mkdtemp(dir=scratch), "ours.tar.xz")
-        subprocess.run([os.path.join(HERE, "../../../tools/record-data"), os.environ["COPSE"], ours], check=True)
-        for archive in [*sorted(glob.glob(os.path.join(HERE, "released", "*.tar.xz"))), ours]:
+        if not only_last:
+            archives.append(record_with_this_program(scratch))
+        for archive in archives:
             top = os.path.join(scratch, os.path.basename(archive))
             os.mkdir(top)
             subprocess.run(["tar", "-xJf", archive, "-C", top], check=True)
             has_stopped = os.path.exists(os.path.join(top, "stopped"))
-            status |= harness.run([test for test in tests if has_stopped or test is not test_stopped], jobs=4, args=[top])
+            status |= harness.run([test for test in tests if has_stopped or test is not test_stopped], names, jobs=4, args=[top])
         return status
     finally:
         shutil.rmtree(scratch)
