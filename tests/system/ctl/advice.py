@@ -8,6 +8,7 @@ import pathlib
 import shlex
 import sys
 
+from lib import quick_passwords
 from lib.background import Background
 from lib.harness import run, wait_for
 from lib.member import PATIENT, Member, NamedEtcd, free_url
@@ -204,4 +205,5 @@ def test_a_typed_server_beats_our_variables(shell):
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     sys.exit(run(jobs=2, each=Shell))

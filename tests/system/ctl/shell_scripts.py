@@ -9,7 +9,7 @@ import pathlib
 import shlex
 import sys
 
-from lib import forks
+from lib import forks, quick_passwords
 from lib.background import Background
 from lib.client import Client
 from lib.cluster import Cluster
@@ -277,4 +277,5 @@ def test_watchers_bring_a_new_password_to_the_member_that_has_revoked_the_old():
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     sys.exit(run(jobs=3))

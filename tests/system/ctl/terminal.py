@@ -7,6 +7,7 @@ import pathlib
 import signal
 import sys
 
+from lib import quick_passwords
 from lib.harness import needs, run, wait_for
 from lib.member import PATIENT, Member, environment
 from lib.mock import Mock
@@ -227,5 +228,6 @@ def test_the_script_learns_of_a_lost_lock_despite_ctrl_c(m):
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     needs("setsid", *SHELLS)
     sys.exit(run(jobs=3, each=Server))

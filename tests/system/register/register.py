@@ -7,6 +7,7 @@ import signal
 import socket
 import sys
 
+from lib import quick_passwords
 from lib.background import Background, state_of
 from lib.harness import Skipped, run, wait_for
 from lib.member import Member
@@ -239,6 +240,7 @@ def test_lock_takes_times_with_units(m):
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     Member.program = plain_program()
     with Member() as shared:
         status = run(jobs=12, args=(shared,))

@@ -6,6 +6,7 @@ import signal
 import subprocess
 import sys
 
+from lib import quick_passwords
 from lib.cluster import Cluster
 from lib.harness import needs, run, wait_for
 from lib.member import Member, Proxy, environment, free_url
@@ -332,5 +333,6 @@ def test_what_is_refused_before_a_trial():
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     Member.program = plain_program()
     sys.exit(run(jobs=10))

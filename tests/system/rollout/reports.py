@@ -13,6 +13,7 @@ import sys
 import time
 import urllib.parse
 
+from lib import quick_passwords
 from lib.harness import run, wait_for
 from lib.member import Member, copse, environment
 from lib.mock import Mock
@@ -384,5 +385,6 @@ def test_states_of_a_real_machine():
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     Member.program = plain_program()
     sys.exit(run(jobs=6))

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 
+from lib import quick_passwords
 from lib.cluster import Cluster
 from lib.harness import wait_for
 from lib.member import Member, copse, free_url
@@ -114,4 +115,5 @@ def test_https():
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     sys.exit(run_in_own_network())

@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 
+from lib import quick_passwords
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, needs, run
 from lib.member import Member
@@ -130,5 +131,6 @@ def two_hosts():
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     with two_hosts() as hosts:
         sys.exit(run([case_of(row) for row in rows()], jobs=4, args=[hosts]))

@@ -5,6 +5,7 @@ import json
 import shutil
 import sys
 
+from lib import quick_passwords
 from lib.cluster import Cluster
 from lib.member import Member
 from system.ui.helpers.tab import HIDE, SHOW, Tab, go, look_at, main, put, retype, settle, show_values, sign_in
@@ -420,4 +421,5 @@ def test_an_unreadable_key_is_not_called_missing():
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     sys.exit(main())

@@ -7,6 +7,7 @@ import pathlib
 import re
 import sys
 
+from lib import quick_passwords
 from lib.background import Background
 from lib.harness import needs, run, wait_for
 from lib.member import Etcd, Member, Proxy
@@ -535,4 +536,5 @@ def test_a_skip_takes_one_key_of_a_state_and_not_its_correction():
 
 
 if __name__ == "__main__":
+    quick_passwords.use()
     sys.exit(run(jobs=4))
