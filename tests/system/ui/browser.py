@@ -15,6 +15,10 @@ from lib.harness import PATIENCE_S
 PROGRAMS = ("chromium-headless-shell", "chromium")
 KEY_CODES = {"Tab": 9, "Enter": 13, "Escape": 27, " ": 32, "z": 90}  # of keys that the browser itself reacts to
 CTRL, SHIFT = 2, 8  # for Page.press
+# Processes that start for each tab would take a quarter of the time of a case. So all tabs share one renderer, which an empty tab keeps
+# alive, and the browser does the work of its services itself.
+FEW_PROCESSES = ("--renderer-process-limit=1", "--disable-site-isolation-trials", "--disable-features=SpareRendererForSitePerProcess",
+                 "--in-process-gpu", "--enable-features=NetworkServiceInProcess2", "about:blank")
 # Gives the middle of the first match. Until window.aim is aborted, the mouse reaches nothing else.
 AIM = """selector => {
     const box = document.querySelector(selector)?.getBoundingClientRect();
@@ -54,7 +58,7 @@ class Browser:
             ["bash", "-c", 'exec "$@" 3<&%d 4>&%d' % tuple(ends), "bash", find_program(), "--headless",
              "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--disable-background-networking",
              "--disable-component-update", "--allow-insecure-localhost",  # it does not know the CA of a test
-             "--user-data-dir=" + self.dir, "--remote-debugging-pipe"],
+             "--user-data-dir=" + self.dir, "--remote-debugging-pipe", *FEW_PROCESSES],
             pass_fds=ends, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
             stderr=subprocess.DEVNULL, start_new_session=True)
         for end in (read_end, write_end, *ends):
