@@ -5,7 +5,7 @@ import sys
 
 from lib.member import Member
 from system.ui.helpers.jobs import add_job, curl_worker_of, worker_of
-from system.ui.helpers.tab import UNDO_OFFERS, Tab, go, look_at, main, put, says, settle
+from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, put, says, settle
 
 WORKERS = worker_of, curl_worker_of
 
@@ -66,7 +66,7 @@ def test_an_undo_names_only_the_running_job_that_it_deletes():
         with Member() as server:
             running, waiting = add_job(server), add_job(server)
             with worker(server, "/jobs"), Tab(server, "#/jobs") as page:
-                page.wait(UNDO_OFFERS + " === 'Undo this change,Undo this change'")
+                assert final_offers(page) == "Undo this change,Undo this change"
                 for position, job in (0, waiting), (1, running):
                     page.activate("button.undo", position)
                     says(page, "dialog", "delete " + job)

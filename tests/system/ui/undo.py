@@ -4,7 +4,7 @@
 import sys
 
 from lib.member import Member
-from system.ui.helpers.tab import UNDO_OFFERS, Tab, go, look_at, main, nodes_of, put, retype, says, settle, undo
+from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, undo
 from system.upgrade.helpers.mixed_versions import upgraded_member
 
 HOUR = 3600
@@ -120,7 +120,7 @@ def test_the_undo_of_a_rename_leads_to_the_old_name():
             begin_rename(page, "/old", "/new")
             page.press("Enter")
             page.wait("document.querySelector('.heading h1')?.textContent === '/new/'")
-            page.wait(UNDO_OFFERS + " === 'Undo this rename'")
+            assert final_offers(page) == "Undo this rename"
             page.activate("button.undo")
             says(page, "dialog", "Undo the rename of /old at index")
             page.activate("dialog button.main")

@@ -94,6 +94,11 @@ def settle(page):
     return page.run("(document.querySelector('dialog .error') ?? document.querySelector('.editor [role=alert]'))?.textContent")
 
 
+def final_offers(page):
+    """The changes get their verdicts one after another, so this waits for the last. Compare all offers only with this."""
+    return page.wait("!document.querySelector('.unchecked') && " + UNDO_OFFERS)
+
+
 def undo(page, offer):
     """Undoes the newest change, once its button begins with OFFER."""
     page.wait("document.querySelector('.transaction :is(.undo, .no-undo, .unchecked)')?.matches('.undo') && %s.startsWith(%r)" % (UNDO_OFFERS, offer))
