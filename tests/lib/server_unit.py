@@ -1,7 +1,7 @@
 """What the stand-in for systemctl in lan.py needs for copse.service, its drop-ins, and the copy that `copse service` makes of it.
 
-    server_unit.py show UNIT          prints what systemctl would, with all properties that copse asks for
-    server_unit.py daemon-reload UNIT notes which drop-ins `show` lists from now on
+    server_unit.py show UNIT          prints its commands as systemctl would. show_unit.sh prints the state of a unit
+    server_unit.py daemon-reload UNIT notes which drop-ins show_unit.sh lists from now on
     server_unit.py run UNIT PID-FILE  becomes the service
     server_unit.py start UNIT         runs a unit of Type=oneshot to its end
 
@@ -95,32 +95,6 @@ def start(unit):
     run(unit)
 
 
-def activity_of(unit):
-    """ActiveState and StatusText. The server is ready when its log says so."""
-    if unit == "copse.socket":
-        return "active" if os.path.exists("/run/copse.socket") else "inactive", ""
-    is_running = os.path.exists(STATE + unit + ".pid")
-    log = (read(STATE + unit + ".log") or "").encode()[int(read(STATE + unit + ".offset") or 0):].decode(errors="replace")
-    if is_running:
-        return "active" if "server.serving" in log else "activating", ""
-    if read(STATE + unit + ".status") in (None, "0\n"):
-        return "inactive", ""
-    return "failed", log.rstrip().rpartition("\n")[2].removeprefix("copse: ")
-
-
-def show(unit):
-    state, status = activity_of(unit)
-    is_enabled = unit in (read("/etc/enabled") or "").split()
-    print("LoadState=" + ("loaded" if files_of(unit.removesuffix(".socket")) else "not-found"))
-    print("ActiveState=%s\nSubState=\nJob=\nNRestarts=0\nStatusText=%s" % (state, status))
-    print("UnitFileState=" + ("enabled" if is_enabled else "disabled"))
-    print("MainPID=%d" % int(read(STATE + unit + ".pid") or 0))
-    print("FragmentPath=%s\nDropInPaths=%s" % ("".join(files_of(unit)[:1]), read(STATE + unit + ".drop-ins") or ""))
-    print("TriggeredBy=" + ("copse.socket" if os.path.exists("/run/copse.socket") else ""))
-    settings = settings_of(unit)
-    print("User=" + "".join(settings.get("User", [])[-1:]))
-
-
 def show_commands(unit):
     for command in settings_of(unit).get("ExecStart", []):
         words = words_of(command)
@@ -129,7 +103,4 @@ def show_commands(unit):
 
 if __name__ == "__main__":
     verb, name, *rest = sys.argv[1:]
-    if verb == "show":
-        (show_commands if name == "copse-helper" else show)(name)
-    else:
-        {"run": run, "start": start, "daemon-reload": reload}[verb](name, *rest)
+    {"show": show_commands, "run": run, "start": start, "daemon-reload": reload}[verb](name, *rest)
