@@ -1,11 +1,10 @@
 # tests.mk - finds the tests, and says which of them `make check` runs. Automake does not read this file.
 #
-#   make check              the quick tests. With a sanitizer or coverage: all tests
-#   make check SUITE=all    all tests
-#   make check SUITE=slow   all but the quick tests
+#   make check                      the quick tests. With a sanitizer or coverage: all tests
+#   make check SUITE=all            all tests that this build can run
+#   make check SUITE='quick slow'   the tests of these suites
 #
-# The quick tests must end within four minutes on two processors, build included, and touch every feature. A case of
-# theirs that needs an old commit or a foreign server is skipped, so its script must also run under a sanitizer.
+# CONTRIBUTING.md says what the suites are, and how to choose one.
 
 # --- C programs ---------------------------------------------------------------------------------
 
@@ -81,34 +80,38 @@ $(programs):
 
 # --- suites -------------------------------------------------------------------------------------
 
-# All C tests are in the suites quick and address. These are also in the suite thread. The others have one thread, or
-# threads that the thread sanitizer sees in other tests.
+suites = quick slow address thread release release-address release-thread
+
+# All C tests are in the suite address. These are also in the suite slow, and the others in the suite quick.
+slow_c_tests = tests/matrix/matrix $(addprefix tests/model/,model_store model_store_narrow model_txn)
+# These are also in the suite thread. The others have one thread, or threads that the thread sanitizer sees in other tests.
 threaded = tests/model/stress_store tests/fuzz/fuzz_http $(patsubst %,tests/unit/%/test, \
-	api base base/memory cluster/engine data/auth data/watch net/httpd net/tls server/clients server/peer storage/disk)
-long = tests/matrix/matrix $(patsubst %,tests/unit/%/test,cluster/engine server/clients server/peer storage/disk)
+	api base base/memory cluster/engine data/auth data/watch net/httpd net/tls server/clients storage/disk)
+# This one is in the suite release-thread, because its large snapshots take long there.
+threaded_for_release = tests/unit/server/peer/test
+long = tests/matrix/matrix $(patsubst %,tests/unit/%/test,cluster/engine deliver/machine server/clients server/peer storage/disk)
 
 # WORD:TEST for each test and each of its words. A script has its words in its second line, after "# suites:".
-script_words = $(shell cd $(srcdir) && grep -I -d skip --exclude='*~' -n -m 1 '^. suites:' tests/*/* tests/*/*/* | \
+script_tree = $(srcdir)
+script_words = $(shell cd $(script_tree) && grep -I -d skip --exclude='*~' -n -m 1 '^. suites:' tests/*/* tests/*/*/* | \
 	awk -F '[: ]+' '$$2 == 2 { for (i = 5; i <= NF; i++) print $$i ":" $$1 }')
-test_words = $(eval test_words := $(script_words) $(addprefix quick:,$(c_tests)) $(addprefix address:,$(c_tests)) \
-	$(addprefix thread:,$(filter $(c_tests),$(threaded))) $(addprefix long:,$(long)))$(test_words)
+test_words = $(eval test_words := $(script_words) $(addprefix quick:,$(filter-out $(slow_c_tests),$(c_tests))) \
+	$(addprefix slow:,$(slow_c_tests)) $(addprefix address:,$(c_tests)) \
+	$(addprefix thread:,$(filter $(c_tests),$(threaded))) $(addprefix release-thread:,$(filter $(c_tests),$(threaded_for_release))) \
+	$(addprefix long:,$(long)))$(test_words)
 # $(call tests_with,WORDS): the tests that have one of these words.
 tests_with = $(sort $(foreach word,$1,$(patsubst $(word):%,%,$(filter $(word):%,$(test_words)))))
-misspelt = $(strip $(filter-out quick:% slow:% address:% thread:% none:% long:%,$(test_words)) \
-	$(if $(have_check),$(filter-out $(programs),$(threaded) $(long))))
+misspelt = $(strip $(filter-out $(addsuffix :%,$(suites) none long),$(test_words)) $(filter-out $(suites) all,$(SUITE)) \
+	$(if $(have_check),$(filter-out $(programs),$(slow_c_tests) $(threaded) $(threaded_for_release) $(long))))
 
-tests_all = $(call tests_with,$(or $(sanitizer),quick slow address thread))
-tests_quick = $(filter $(call tests_with,quick),$(tests_all))
-tests_slow = $(filter-out $(tests_quick),$(tests_all))
-# The other slow tests show nothing here that they do not show under the address sanitizer.
-tests_slow_plain = $(filter $(call tests_with,slow),$(tests_slow))
-selected = $(if $(misspelt),$(error there is no such suite or program: $(misspelt))) \
-	$(or $(tests_$(SUITE)),$(error SUITE is quick, slow or all, not $(SUITE)))
+tests_all = $(call tests_with,$(if $(sanitizer),$(sanitizer) release-$(sanitizer),$(suites)))
+selected = $(if $(misspelt),$(error there is no such suite or program: $(misspelt). The suites are: $(suites))) \
+	$(if $(filter all,$(SUITE)),$(tests_all),$(filter $(call tests_with,$(SUITE)),$(tests_all)))
 # The long tests start first, so that none is left to run alone. The other C tests are the shortest.
 TESTS = $(filter $(call tests_with,long),$(selected)) $(filter-out $(call tests_with,long) $(c_tests),$(selected)) \
 	$(filter-out $(call tests_with,long),$(filter $(c_tests),$(selected)))
 
-check-TESTS recheck: $(if $(filter thread,$(sanitizer)),$(filter $(c_tests),$(threaded)),$(programs))
+check-TESTS recheck: $(if $(filter thread,$(sanitizer)),$(filter $(c_tests),$(threaded) $(threaded_for_release)),$(programs))
 # $(call launcher,TEST): what starts that test. With it, the assertions of a Python script show their values.
 launcher = $(if $(filter %.py,$1),'$(abs_top_srcdir)/tests/launch')
 # Automake has this rule only for names that end with .test.
@@ -122,7 +125,7 @@ $(c_tests:=.log): tests/%.log:
 	@$(run_test)
 
 CLEANFILES += $(programs) tests/libtests.a
-dist_check_SCRIPTS = $(filter-out $(c_tests),$(call tests_with,quick slow address thread none))
+dist_check_SCRIPTS = $(filter-out $(c_tests),$(call tests_with,$(suites) none))
 EXTRA_DIST += $(dist_check_SCRIPTS) \
 	$(filter-out tests/released/%,$(call in_tree,$(foreach end,[ch] py sh json jsonl dict,$(test_folders:=*.$(end))))) \
 	tests/fuzz/corpus tests/system/admin/etcd tests/system/pull/released tests/system/upgrade/released

@@ -86,6 +86,8 @@ static _Noreturn void become(struct request *r)
             fail("dup2");
     closefrom(3);
     int status = __real_main((int)argc, words + 2);
+    if (getenv("GCOV_PREFIX") != NULL)
+        exit(status); /* this writes the counts for `make coverage` */
     fflush(NULL);
     _exit(status); /* what the libraries would do here costs more than most runs */
 }
