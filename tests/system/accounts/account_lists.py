@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """Lists of roles and permissions, with the odd item in each position."""
 import itertools
 import sys

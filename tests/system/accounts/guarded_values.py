@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """A caller sees and destroys only the values that their patterns match, whichever path the request names. Under the name etcd, the
 path alone decides."""
 import json

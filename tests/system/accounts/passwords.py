@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """passwords.py [TEST...] - a client shows its password neither in the process list nor to the program of run."""
 import pathlib
 import signal

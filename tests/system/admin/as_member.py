@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """restore --as-member on directories that etcd has written: what it prints, what it refuses, and the warnings without it.
 tests/system/week/move.py moves running clusters."""
 import pathlib

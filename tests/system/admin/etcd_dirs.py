@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """etcd_dirs.py [TEST...] - data directories that etcd 2.3 to 3.5 have written (tests/system/admin/etcd/*.tar.xz): a server on what copse
 restores of them answers as that etcd did (*.jsonl beside them)."""
 import glob

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address long
 """The operator learns in time of certificates and CAs that expire or will be refused, and of no others."""
 import collections
 import concurrent.futures

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """The dashboard must work with the defaults of Grafana and Prometheus. Grafana itself does not run here."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """The log level DEBUG shows which client sends which requests."""
 import re
 import sys

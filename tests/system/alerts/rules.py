@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """Each alert, with timelines in which it fires and in which it does not. values.py checks the metrics that the rules use."""
 import collections
 import json

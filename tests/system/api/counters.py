@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """PATCH on /v2/keys: numbers that many clients add to. $COPSE is the program. Standard library only.
 
   counters.py [NAME ...]    all tests, or those named

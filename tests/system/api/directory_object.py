@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """GET DIR?raw&recursive=true returns a directory as one JSON object, in the bytes of pull --format json."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """The mode, the version and the time of a key: as parameters, in responses, and with stat."""
 import datetime
 import email.utils

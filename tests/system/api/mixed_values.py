@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """Long values are encoded in pieces, as text or as base64. These values change their kind after the first piece, and must survive
 a snapshot, a backup, an export and a watch."""
 import base64

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """Transactions and leases over HTTP: /v2/txn and /v2/leases. $COPSE is the program. Standard library only.
 
   txn.py [NAME ...]    all tests, or those named

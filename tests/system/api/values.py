@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """What /v2/keys has beyond v2, over HTTP: values as they are, conditions in headers, parts of listings. $COPSE is the
 program. Standard library only.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """Which authorities the client trusts without --ca-file: those of the system, SSL_CERT_FILE and SSL_CERT_DIR, as in Go."""
 import os
 import pathlib

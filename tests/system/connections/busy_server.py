@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """A command that a busy server keeps waiting says so, once."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow address thread long
+# suites: slow thread release-address long
 """A command that waits follows a change of its world, or exits with an error. It never stays stuck where a restart would work.
 Each case of the table makes one change while all such commands run. The cases mostly wait for the client's own periods."""
 import contextlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """Without --endpoints, a client sends writes and passwords to port 4001 only if port 2379 fails. The cases run in a network of their own."""
 import sys
 

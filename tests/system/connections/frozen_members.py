@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """Members that are frozen: they accept connections and never answer. A command that waits turns to another member, or ends with
 a message. Standard library only; client and server are $COPSE, or src/copse."""
 import json

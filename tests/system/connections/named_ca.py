@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """A named CA file replaces the system's CAs. That depends on the version of libcurl, so every build runs these two rows of trust.py."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """A client that keeps running reads its CA file again. libcurl would keep the old CAs for a day, with GnuTLS since 8.9."""
 import os
 import pathlib

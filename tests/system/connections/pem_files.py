@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """The client takes its certificate, key and CA as people save them, and names a file that it cannot use."""
 import os
 import pathlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """A command opens one connection to each member that it uses, but sends no change over a connection that may be broken."""
 import os
 import pathlib

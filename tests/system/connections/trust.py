@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """Which certificates each kind of outgoing connection accepts, under each setting. TABLE, at the end, says so."""
 import pathlib
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick thread long
+# suites: slow thread long
 """Clusters of real processes under load: members killed, stopped, cut off and restarted. What was acknowledged must be
 there, and every register's history linearizable (tests/lib/linear.py).
 

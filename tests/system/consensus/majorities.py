@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: quick
 """Half is no majority. With three or five voters, "more than half" and "at least half" are the same, so these clusters have two and
 four. tests/unit/api/test_members.c does the same for --strict-reconfig-check."""
 import concurrent.futures

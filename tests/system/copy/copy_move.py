@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """cp and mv: what arrives, what is refused, and what happens beside other writers, lost responses and crashes."""
 import json
 import os

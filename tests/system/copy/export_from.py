@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """export --from prints what a restored server would export once its leases have run out."""
 import pathlib
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address long
+# suites: address release long
 """`export` and `import`: trees copied between copse and etcd, in both directions; an import that is killed, refused or cut; and
 what --delete must leave alone."""
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """Advised commands are pasted beside a second server. They must reach the server of the message, and show no password.
 
 The advice of push is in tests/system/push/advice.py."""

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address long
 """The Tab key in bash, zsh and fish, on a terminal, with the scripts of contrib/completion and the keys of a server."""
 import os
 import pty

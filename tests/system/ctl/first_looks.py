@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """Commands that a new user types, most of them mistakes. Each runs under the name copse, and under etcdctl or etcd.
 Both must exit with the status of their row, and copse must use none of Go's phrases.
 

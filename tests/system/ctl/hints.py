@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """A new user's first guesses get hints. Each hint is pasted into a shell, with its placeholders filled in."""
 import json
 import pathlib

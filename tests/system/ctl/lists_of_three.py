@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """The lists that a user gives have three items here, and the odd one is in each position. membership/join.py does so for --join."""
 import contextlib
 import itertools

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """The limits of 10 to 60 seconds in lock, pop and rollout --wait. The tests move the client's clocks, and do not wait that long."""
 import contextlib
 import json

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """A curl command that --debug prints makes the same change when it is pasted into a shell, or none."""
 import json
 import subprocess

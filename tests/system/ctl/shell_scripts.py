@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """What shell scripts rely on: get --default, -q, incr --window, lock --at-least, exec-watch after lost changes,
 recursive reads with the permissions of --read, and the warning of push about file modes."""
 import contextlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """Passwords and Ctrl-C at a terminal, against a real server."""
 import contextlib
 import os

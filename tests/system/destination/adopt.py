@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """pull --adopt takes over a directory with the files of others. Without it, pull lists all that is in the way."""
 import os
 import shutil

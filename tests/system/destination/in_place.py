@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """`copse pull` into a directory that stays: by --in-place, or because it cannot be exchanged."""
 import os
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """pull keeps a copy of each edited file that it replaces, and `copse kept` shows the copies."""
 import os
 import shutil

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """How pull and render apply the modes of keys to files."""
 import os
 import shlex

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """Several `copse pull` into one directory, and further attempts at content that a check has refused."""
 import os
 import pathlib

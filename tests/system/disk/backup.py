@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address thread
+# suites: slow thread release-address
 """GET /v2/backup: a server restored from it is the same again, also when it was asked for under load; a cut file is refused."""
 import itertools
 import json

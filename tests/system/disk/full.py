@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """A real file system without room: reads and watches go on, writes and only they get an error that says so, and all works
 again without a start once there is room. Nothing acknowledged is lost.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """A state at each limit survives a snapshot and a backup. tests/unit/data/codec/test_limits.c has the accounts and members."""
 import sys
 from pathlib import Path

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address thread
+# suites: slow thread release-address
 """Files vanish under a running member that holds the only copy of the data."""
 import glob
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: quick
 """The section "Three members" of the README. Its block is no console block, because it needs other ports than one server."""
 import os
 import pathlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """The cases of write_cases.py, while each of their writes, syncs and renames fails in turn. The program must say so, and must not
 report a success that is not true."""
 import collections

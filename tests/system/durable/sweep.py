@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """Runs commands while one thing fails, for every thing that can: a system call, a path, an allocation or a limit.
 
 Each case is a job of sweep_jobs.py. It first runs undisturbed, which shows the right result and the system calls. Then it runs from the

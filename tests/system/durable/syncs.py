@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """Runs the cases of write_cases.py under strace. disk.py and claims.py have the rules."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address long
+# suites: slow release-address long
 """An operator's mistake must not make a member drop the only copy of a write, or serve other data than its leader."""
 import os
 import shutil

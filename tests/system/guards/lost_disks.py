@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick slow release-address
 """Members that have lost their disks found no empty cluster, and the state `existing` hinders no repair."""
 import shutil
 import sys

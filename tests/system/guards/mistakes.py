@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """No single mistake of an operator loses a write in silence.
 
 Each case puts three members into an ordinary state, makes one mistake with m3, and starts the members in any order, with writes in

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address thread
+# suites: slow release-address release-thread
 """What a sick member tells of itself, and how it refuses. sick.py shows what that means for real clients."""
 import contextlib
 import http.client

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """The pages of the peer port are served by a thread of their own, beside the workers for clients."""
 import sys
 

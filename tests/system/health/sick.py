@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """One sick member of three harms no client. A row makes a follower or the leader sick in one way (sick_site.py), while all clients run
 (sick_clients.py). A cell is what one client needs in one row. It is met unless it fails in every try, because the clients keep their
 default timeouts, which a stall of this machine can exceed. But a lost write, or a server that exits unasked, fails the row at once."""

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address thread
+# suites: slow release-address release-thread
 """Services that write their temporary keys do not make a rollback fail. A change of what it has judged still does."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """An empty list of changes says why it is empty."""
 import sys
 

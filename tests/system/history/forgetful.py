@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address thread
+# suites: address thread release
 """If a member has forgotten a change, the client and the proxy ask the other members."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """The key history records what a change was, so the words of a message do not decide what a rollback does."""
 import sys
 

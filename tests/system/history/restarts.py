@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address thread
+# suites: slow release-address release-thread
 """The changes of the last hour outlast a restart. The log brings back the newest, and a clean stop saves the rest in a file."""
 import os
 import pathlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """A rollback of exactly one key with a TTL brings back its value, and the time at which it would have expired."""
 import re
 import sys

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address thread
+# suites: quick release-address release-thread
 """Clients that leave at any moment of a request, as a fleet does when its time limits run out. The server must go on, and
 free their connections. $SEED chooses other moments, and $CLIENTS another number of clients."""
 import concurrent.futures

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """Requests with up to three oddities each, with sizes around every limit, beside a client that sends only correct ones. The
 server lives and does not spin, each write is answered or not made, and the correct client notices nothing.
 

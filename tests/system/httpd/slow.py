@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """Clients that are slow, that stop in the middle, or that never read: they are cut, and nobody else is hurt.
 $COPSE is the program. Standard library only.
 

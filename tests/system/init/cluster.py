@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """Clusters that copse init has set up, on one machine: never open, grown, renewed and restored."""
 import os
 import re

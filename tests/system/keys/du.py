@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick slow address
+# suites: slow address
 """copse du, and the listing with keys=sizes that it reads."""
 import json
 import sys

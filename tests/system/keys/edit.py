@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """edit, with shell scripts as editors."""
 import contextlib
 import os

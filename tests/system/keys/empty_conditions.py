@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """A script has read a missing key, and compares with the empty value or the index 0 that it got. false_conditions.py has more false conditions."""
 import json
 import sys

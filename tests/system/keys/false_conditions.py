@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """A write that is refused changes nothing. Each condition of rm, set and update is tried alone and inside a lock, because the client
 sends a transaction there, and rm also with -f, which forgives only a missing key."""
 import contextlib

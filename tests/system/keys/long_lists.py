@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """`ls` asks only for names, and prints a long list while it comes."""
 import contextlib
 import json

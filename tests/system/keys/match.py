@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """ls and rm with --match. tests/unit/deliver/files/test_patterns.c tests the patterns themselves."""
 import json
 import sys

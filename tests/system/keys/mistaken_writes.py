@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """A slip that would write something else than was meant is refused, a harmless one gets one line of warning, and a correct command gets
 none. Also ls -l, update --refresh, mkdir -p, and input that is too long."""
 import json

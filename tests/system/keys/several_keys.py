@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """mset, and get and rm with several keys."""
 import json
 import subprocess

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """exists and wait: the state of a key as an exit status."""
 import contextlib
 import signal

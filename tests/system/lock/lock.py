@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address long
+# suites: slow release-address long
 """`copse lock` when everything around it fails: connections, servers, leaders, the client itself. Its command ignores SIGTERM.
 Also what COPSE_FENCE does to the other commands, and who has the terminal. Standard library only; the program is $COPSE.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """`lock` under the job control of an interactive bash. After each case, the shell must still have its terminal."""
 import contextlib
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """lock -n lets several commands run at a time, and the value of a lock names its holder."""
 import contextlib
 import os

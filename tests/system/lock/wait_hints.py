@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address thread
+# suites: quick thread release-address
 """Which --timeout ends the wait of a command, and what lock says about a daemon that runs on without the lock."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """member add and member update give a bare host the scheme and the port of the cluster, and say only what comes next."""
 import json
 import re

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """Members that find each other in the DNS.
 
   COPSE=src/copse discovery_dns.py [NAME ...]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """--address and --join: a server grows into a cluster, and no host founds or joins the wrong one."""
 import hashlib
 import itertools

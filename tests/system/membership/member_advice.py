@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """When a change of members is refused or gets a next step, and when it is not."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """A cluster forgives plausible slips in setting it up, or names them. The test has a network of its own, for the default ports and
 for host names."""
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """The most watches that doc/limits.md allows, times another limit: the member stays within --max-memory.
 
   bursts.py [NAME ...]    all tests, or those named

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """Small requests that need much memory: a crowd of them stays within --max-memory. Sanitizers would need their own.
 
   crowds.py [NAME ...]    all tests, or those named

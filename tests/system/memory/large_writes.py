@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release long
 """Writes whose events are large, because of their new values, their old ones or their keys: the member stays within --max-memory.
 
   large_writes.py [NAME ...]    all tests, or those named

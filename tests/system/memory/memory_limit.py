@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """--max-memory: what a full member refuses, what goes on, and that it stays within the limit.
 
   memory_limit.py [NAME ...]    all tests, or those named

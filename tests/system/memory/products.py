@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """Two limits of doc/limits.md at once: the member stays within --max-memory. bursts.py has the products of watches.
 
   products.py [NAME ...]    all tests, or those named

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """The system refuses memory once, inside a library or the kernel. That may fail a request or end the server, but must not change
 what a request or a response says, or whom the server lets in.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """HTTP 429, 503 and 507 promise that nothing was done, so clients such as `curl --retry` repeat the request. Each route that writes
 is tried under each shortage that leads to these statuses, with a large response where the route can have one."""
 import contextlib

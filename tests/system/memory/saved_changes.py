@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: quick
 """The changes that a stop has saved never take the memory that the next start needs."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """What a member and its proxy tell caches and balancers: Cache-Control, Vary, the parameter etag, and the response to OPTIONS."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """caches.py [ROW/COLUMN...] - commands behind real gateways that have a cache.
 
 In each cell, a command runs through the gateway, so that the cache can store what it reads. Then the server's data changes, and the

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """A proxy, which passes requests on to the members of a cluster.
 
   COPSE=src/copse proxy.py [NAME ...]

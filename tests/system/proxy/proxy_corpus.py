@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """All that was recorded of the keys of etcd, through a proxy: of a member, and of a real etcd where there is one.
 
   COPSE=src/copse proxy_corpus.py [NAME ...]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """When `copse pull --watch` tells systemd that it is ready. tests/unit/deliver/machine has the times."""
 import contextlib
 import signal

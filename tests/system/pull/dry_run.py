@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """pull --dry-run compares with the files on disk, and changes nothing."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """A machine heals on ordinary days: after edits, with backends that come and go, at boot, and with a slow service."""
 import os
 import shutil

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address thread long
+# suites: slow thread release-address long
 """`copse pull --health`, and what a watching pull says of itself."""
 import json
 import os

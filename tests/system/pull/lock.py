@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address thread
+# suites: address release release-thread
 """`copse pull --lock`."""
 import contextlib
 import shlex

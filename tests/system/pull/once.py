@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick slow release-address
 """`copse pull` without --watch, `run` and `rollout`: what they deliver, and each way to fail."""
 import json
 import os

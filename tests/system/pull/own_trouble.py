@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """A system call of `copse pull` fails. That must neither be blamed on the change, nor let a bad one pass. strace makes it fail."""
 import os
 import subprocess

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """Commands that work, but not as the user has meant. People get a warning, under both names, but repeated jobs do not."""
 import os
 import sys

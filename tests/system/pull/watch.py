@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """`copse pull --watch` beside other things: outages, accounts, TLS, the proxy, systemd, history and nginx."""
 import contextlib
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """advice.py [TEST...] - a user makes a mistake with push or pull, does what the message says, and reaches the goal.
 
 The commands and options come from the messages, so advice that is refused, or leads elsewhere, fails here."""

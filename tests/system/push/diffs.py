@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """--diff shows the changed lines in the dry runs of push, import, cp, mv and rollback, also without a terminal."""
 import json
 import re

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """The modes that push records arrive on a machine, and stay with their keys when those are copied, exported or rolled back."""
 import json
 import os

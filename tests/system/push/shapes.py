@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """shapes.py [TEST...] - push and pull make one file where a name suggests one, a directory where it suggests one, or refuse."""
 import subprocess
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """template_slips.py [TEST...] - at a terminal, push warns of what a template would get wrong. It stores the same keys in any case."""
 import pathlib
 import sys

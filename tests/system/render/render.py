@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """render.py [TEST...] - copse render shows the files that push and pull would make."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: quick address
 """settings.py [TEST...] - one settings file for many machines: {host}, the words of YAML, and what the reload inherits."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address long
+# suites: slow release-address long
 """canary.py [TEST...] - push --canary with real machines. tests/unit/deliver/push has the choice of machines, and the races."""
 import json
 import signal

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: quick
 """job.py [TEST...] - the job for CI of examples/deliver-from-git, with real machines and inside copse lock."""
 import os
 import pathlib

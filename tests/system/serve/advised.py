@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """What a server tells its user to do works as it is printed, and shows no password."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """After a rotation, the new log file cannot be opened for a while.
 
   COPSE=src/copse log_files.py [NAME ...]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """A server that has lost its data, or has been restored, misleads neither its operator nor its clients."""
 import pathlib
 import shutil

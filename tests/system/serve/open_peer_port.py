@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """A member with accounts warns if other machines can call its peer port without a certificate, once it is not alone. One without accounts
 warns if they can call its client port. It listens on all addresses for that, so the test has a network of its own."""
 import os

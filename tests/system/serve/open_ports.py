@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """A table of settings. For each row, a stranger on another host calls the client port and the peer port without credentials.
 The log must warn of each port that lets the stranger past a protection, and of no other."""
 import collections

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow address
 """settings.py [TEST...] - the settings with which etcd 2.3, 3.4 and 3.5 start: copse starts with them too, and those that mean
 something here do what they say. Needs no network."""
 import ctypes

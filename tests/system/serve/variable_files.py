@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """No unit starts with defaults because systemd has ignored its file of variables, or a line of it."""
 import os
 import pathlib

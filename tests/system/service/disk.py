@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release long
 """What `copse service` does to the disk: the rules of durable/helpers/disk.py hold, each failed write is reported, and after a kill at any
 step the same command finishes the job. This process is the host of durable/helpers/service_host.py."""
 import errno

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: release-address
 """Gives each kind of host each kind of input for `copse service install`. A refusal changes no file and no process, and --overwrite
 does not override it. strangers.py has the hosts of other servers."""
 import shutil

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """`copse service install` refuses each kind of input on the host of another server, even with --overwrite."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: quick release-address
 """copse status, and member list, while members fail."""
 import json
 import re

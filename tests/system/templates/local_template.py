@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address thread
+# suites: address release release-thread
 """local_template.py [TEST...] - --local-template, in pull and render. Most cases use jq, which starts faster than Jinja."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address long
 """named_files.py [TEST...] - one template makes a file for each entry, with `call file` in Jinja or $file in jq."""
 import json
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: address release
 """run_watch.py [TEST...] - run --watch restarts its program when the variables change, and at no other time."""
 import contextlib
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address long
+# suites: slow release-address long
 """tls.py [TEST...] - HTTPS with openssl, curl, the copse client and Python's ssl as clients: who gets in,
 who does not and is told why, new files while requests run, and clients that stall. Needs no network."""
 import base64

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """tls_clients.py [TEST...] - clients that real networks have: a fleet that connects at once, Java, names with odd
 characters, and etcd v3. Needs no network."""
 import contextlib

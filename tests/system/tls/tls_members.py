@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: quick
 """Clusters whose members speak TLS with each other: founded, grown, given new certificates, and closed to strangers.
 
   COPSE=src/copse tls_members.py [NAME ...]

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address thread
+# suites: slow release-address release-thread
 """tls_refusals.py [TEST...] - thousands of TLS clients that do not get in, or leave in the middle. The server goes on,
 keeps none of their sockets, and says little of them. Needs no network."""
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: slow release-address
 """tls_streams.py [TEST...] - the bytes of a connection with TLS: however they are cut, when either side is slow, and at
 their end. Needs no network."""
 import contextlib

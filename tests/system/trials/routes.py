@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: address
+# suites: quick address
 """/v2/trials, and the heartbeats of reports.
 
   routes.py [NAME ...]    all tests, or those named

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """differences.py [TEST...] - how the web page shows a change: in the history, before an undo, and in a conflict."""
 import json
 import random

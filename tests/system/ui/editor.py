@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release
 """editor.py [TEST...] - the editor of the web page, and what the page offers before a click."""
 import sys
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: release long
 """freshness.py [TEST...] - the web page shows what the server has now, or says that it cannot."""
 import json
 import shutil

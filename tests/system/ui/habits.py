@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """habits.py [ACTION-HABIT...] - crosses the web page's actions with what people do with a mouse and a keyboard.
 Each cell checks that the server has exactly the keys that were meant."""
 import collections

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """The page at /ui/ when servers fail, users may not do everything, or nobody looks at it. Runs in Debian's headless Chromium;
 skipped where there is none. $COPSE is the program. Standard library only.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick
+# suites: slow
 """The exact index at which a watch continues, and at which its events are lost. One too high misses a change in silence, and one
 too low repeats a change, or reports a loss that is none."""
 import contextlib

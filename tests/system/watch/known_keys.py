@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """A lasting watcher knows its keys, so it misses no deletion. The programs of exec-watch take turns, and its index file has a key."""
 import contextlib
 import os

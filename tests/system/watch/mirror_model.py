@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """A program of exec-watch mirrors keys as files, while the keys change at random, the program fails, the watcher is killed, and the
 server is wiped and restored. Whenever the watcher has caught up, the mirror must equal the store. The seed decides the steps, but
 not how they overlap with the watcher. SEED=n runs one seed, and SEEDS=n that many."""

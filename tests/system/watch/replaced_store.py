@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: quick address
+# suites: slow release-address
 """Watchers notice that the server was wiped or restored, also after its index has passed theirs."""
 import json
 import os

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow thread
+# suites: slow release-thread
 """Many watchers, many keys due at once, storms of writes: what is lost, what is freed, what it costs. Figures are
 printed, never judged; $COPSE is the program. Standard library only.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow long
+# suites: release long
 """Puts etcd and copse through the same outages, and compares what simple callers see. Such a caller reads no error: if its watch
 exits with status 0, it acts. So no call may succeed without having done its work, and none may fare worse than on etcd."""
 import contextlib

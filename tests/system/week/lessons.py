@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-# suites: slow
+# suites: slow long
 """The later lessons work as they stand after both choices of doc/server.md, and after a server for its own host was opened.
 Scripts stand in for ssh, systemd and cron."""
 import re
