@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: quick
 """Each script is in a suite, as make sees it, and the quick suite has something of every subject."""
+import contextlib
 import os
 import pathlib
 import subprocess
@@ -37,6 +38,17 @@ def is_script(path):
         return f.read(2) == b"#!"
 
 
+@contextlib.contextmanager
+def tree_of(second_lines):
+    """A source tree that has only these scripts."""
+    with tempfile.TemporaryDirectory() as top:
+        for name, line in second_lines.items():
+            path = pathlib.Path(top, "tests", name)
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.write_text("#!/bin/sh\n%s\n" % line, "ascii")
+        yield pathlib.Path(top)
+
+
 def scripts_in_no_suite(top):
     paths = {str(path.relative_to(top)) for path in top.glob("tests/*/**/*") if is_script(path)}
     scripts = {path for path in paths if not path.startswith(("tests/fuzz/corpus/", "tests/released/"))}
@@ -49,14 +61,10 @@ def test_each_script_is_in_a_suite():
 
 def test_each_way_to_miss_the_suites_is_found():
     missing = {"a/no_line.py": "", "a/empty.py": "# suites:", "a/only_long.py": "# suites: long", "a/none.py": "# suites: none",
-               "a/misspelt.py": "# suites: qiuck", "a/third_line.py": "\n# suites: quick", "a/b/c/too_deep.py": "# suites: quick"}
+               "a/third_line.py": "\n# suites: quick", "a/b/c/too_deep.py": "# suites: quick"}
     fine = {"a/quick.py": "# suites: quick", "a/b/later.py": "# suites: release long", "a/sanitized.py": "# suites: release-address"}
-    with tempfile.TemporaryDirectory() as top:
-        for name, line in {**missing, **fine}.items():
-            path = pathlib.Path(top, "tests", name)
-            path.parent.mkdir(parents=True, exist_ok=True)
-            path.write_text("#!/bin/sh\n%s\n" % line, "ascii")
-        assert scripts_in_no_suite(pathlib.Path(top)) == {"tests/" + name for name in missing}
+    with tree_of({**missing, **fine}) as top:
+        assert scripts_in_no_suite(top) == {"tests/" + name for name in missing}
 
 
 def test_the_steps_of_a_release_run_what_ci_leaves_out():
@@ -68,13 +76,15 @@ def test_the_steps_of_a_release_run_what_ci_leaves_out():
 def test_the_quick_suite_has_something_of_every_subject():
     def subjects(tests):
         return {os.path.dirname(test) for test in tests if test.startswith("tests/system/")}
-    assert in_suites("quick") >= set(ask_make("$(unit_tests)").stdout.split())
-    assert subjects(in_suites("$(suites)")) - subjects(in_suites("quick")) == NOT_QUICK
+    quick = in_suites("quick")
+    assert quick >= set(ask_make("$(unit_tests)").stdout.split())
+    assert subjects(in_suites("$(suites)")) - subjects(quick) == NOT_QUICK
 
 
 def test_a_misspelt_suite_is_refused():
-    done = ask_make("$(TESTS)", "SUITE=quick sloww")
-    assert done.returncode != 0 and "there is no such suite or program: sloww." in done.stderr
+    with tree_of({"a/misspelt.py": "# suites: qiuck"}) as top:
+        done = ask_make("$(TESTS)", "SUITE=quick sloww", "script_tree=%s" % top)
+    assert done.returncode != 0 and "there is no such suite or program: qiuck:tests/a/misspelt.py sloww." in done.stderr
 
 
 if __name__ == "__main__":
