@@ -12,7 +12,7 @@ import sys
 import time
 
 from lib.client import basic
-from lib.harness import run, wait_for
+from lib.harness import needs, run, wait_for
 from lib.member import Proxy
 from system.tls.helpers.tls_server import TlsServer, here, make, remove_certificates
 
@@ -85,6 +85,7 @@ def test_through_the_proxy():
 
 
 if __name__ == "__main__":
+    needs("openssl")
     try:
         make(os.path.join(here, "ours"))
         sys.exit(run())
