@@ -101,7 +101,7 @@ test_words = $(eval test_words := $(script_words) $(addprefix quick:,$(filter-ou
 	$(addprefix long:,$(long)))$(test_words)
 # $(call tests_with,WORDS): the tests that have one of these words.
 tests_with = $(sort $(foreach word,$1,$(patsubst $(word):%,%,$(filter $(word):%,$(test_words)))))
-misspelt = $(strip $(filter-out $(addsuffix :%,$(suites) none long),$(test_words)) $(filter-out $(suites) all,$(SUITE)) \
+misspelt = $(strip $(filter-out $(addsuffix :%,$(suites) none long),$(test_words)) $(filter-out $(suites) all,$(or $(SUITE),SUITE=)) \
 	$(if $(have_check),$(filter-out $(programs),$(slow_c_tests) $(threaded) $(threaded_for_release) $(long))))
 
 tests_all = $(call tests_with,$(if $(sanitizer),$(sanitizer) release-$(sanitizer),$(suites)))

@@ -5,7 +5,7 @@ there, and every register's history linearizable (tests/lib/linear.py).
 
   COPSE=src/copse faults.py [--more | --full] [--seed N] [NAME ...]
 
---more: the cases that are not in the quick suite.
+--more: the cases that do not run by default.
 --full: all of them and longer, and 20 kills of the leader with the time to the first acknowledged write. A NAME runs that
 test alone. Prints the seed and "N passed, N failed". Standard library only.
 """

@@ -60,7 +60,7 @@ def sweep(job, shown, verdicts):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("names", nargs="*", metavar="JOB")
-    parser.add_argument("--all", action="store_true", help="run all jobs, not only those of the slow suite")
+    parser.add_argument("--all", action="store_true", help="run all jobs, not only the usual ones")
     parser.add_argument("--vague", action="store_true", help="also print the trials whose message does not name the cause")
     parser.add_argument("--inside", nargs=2, help=argparse.SUPPRESS)
     args = parser.parse_args()

@@ -208,7 +208,7 @@ def main():
     only_last = sys.argv[1:2] == ["--last-release"]
     names = sys.argv[2:] if only_last else sys.argv[1:]
     archives = sorted(glob.glob(os.path.join(HERE, "released", (NEWEST if only_last else "") + "*.tar.xz")))
-    assert archives
+    assert archives, "record the data of %s with tools/record-data" % NEWEST
     scratch = tempfile.mkdtemp(prefix="copse-released-")
     try:
         tests = harness.cases()
