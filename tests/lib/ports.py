@@ -9,6 +9,7 @@ import socket
 import sys
 import time
 
+FIRST_PORT = 10081  # browsers refuse to connect to 10080, and to no port above it
 _held = []  # what says that a port is taken, until this process ends
 
 
@@ -39,7 +40,7 @@ def free_port(n=1):
     before the server does."""
     draw = random.SystemRandom()
     while True:
-        port = draw.randrange(10000, 30000 - n + 1)
+        port = draw.randrange(FIRST_PORT, 30000 - n + 1)
         names = []
         while len(names) < n:
             name = _hold(port + len(names)) if _is_free(port + len(names)) else None
