@@ -60,7 +60,7 @@ def test_each_script_is_in_a_suite():
 
 
 def test_each_way_to_miss_the_suites_is_found():
-    missing = {"a/no_line.py": "", "a/empty.py": "# suites:", "a/only_long.py": "# suites: long", "a/none.py": "# suites: none",
+    missing = {"a/no_line.py": "", "a/only_long.py": "# suites: long", "a/none.py": "# suites: none",
                "a/third_line.py": "\n# suites: quick", "a/b/c/too_deep.py": "# suites: quick"}
     fine = {"a/quick.py": "# suites: quick", "a/b/later.py": "# suites: release long", "a/sanitized.py": "# suites: release-address"}
     with tree_of({**missing, **fine}) as top:
@@ -81,10 +81,10 @@ def test_the_quick_suite_has_something_of_every_subject():
     assert subjects(in_suites("$(suites)")) - subjects(quick) == NOT_QUICK
 
 
-def test_a_misspelt_suite_is_refused():
-    with tree_of({"a/misspelt.py": "# suites: qiuck"}) as top:
+def test_an_empty_or_misspelt_suite_is_refused():
+    with tree_of({"a/empty.py": "# suites:", "a/misspelt.py": "# suites: qiuck"}) as top:
         done = ask_make("$(TESTS)", "SUITE=quick sloww", "script_tree=%s" % top)
-    assert done.returncode != 0 and "there is no such suite or program: qiuck:tests/a/misspelt.py sloww." in done.stderr
+    assert done.returncode != 0 and "no such suite or program: :tests/a/empty.py qiuck:tests/a/misspelt.py sloww." in done.stderr
 
 
 if __name__ == "__main__":
