@@ -9,7 +9,7 @@ import socket
 import sys
 import time
 
-FIRST_PORT = 10081  # browsers refuse to connect to 10080, and to no port above it
+FIRST_PORT = 10081  # 10080 is the highest port that browsers refuse
 _held = []  # what says that a port is taken, until this process ends
 
 
