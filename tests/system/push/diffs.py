@@ -71,5 +71,24 @@ def test_short_values_and_values_without_a_changed_line():
             "~ /web/timed (94 bytes) (TTL -> none)", "~ /web/unended", "    only the last line end differs"]
 
 
+def test_push_shows_the_text_of_a_closed_key_only_if_it_is_asked_to():
+    """The key is closed before the push, after it, or both."""
+    with Member() as m:
+        push(m, {"opens": "nut", "stays": "nut\nnut\n"}, "--mode", "640")
+        push(m, {"closes": "nut", "open": "1"})
+        wanted = {"closes": "pecan", "new": "pecan" * 20, "open": "2", "opens": "pecan", "stays": "nut\npecan\n"}
+        words = "--mode", "closes=600", "--mode", "new=600", "--mode", "opens=644", "--dry-run"
+        text = push(m, wanted, *words, "--diff").stdout
+        assert "nut" not in text and "pecan" not in text and '"1" -> "2"' in text and text.count("--show-closed") == 4
+        assert "~ /web/opens (3 bytes) -> (5 bytes) (mode 640 -> 644)\n" in text
+        changes = json.loads(push(m, wanted, *words, through=("-o", "json")).stdout)["changes"]
+        assert [(c.get("closed"), c.get("prevValue"), c.get("value")) for c in changes] == \
+            [(True, None, None)] * 2 + [(None, "1", "2")] + [(True, None, None)] * 2
+        assert "pecan" not in on_a_terminal(m.ctl_words("push", "--dry-run", save(m, "file", "pecan"), "/web/opens"))[1]
+        for options in ("--diff",), ("-o", "json"):
+            assert push(m, wanted, *words, *options, "--show-closed").stdout.count("pecan") == 23
+        assert "--show-closed needs --dry-run" in push(m, wanted, "--show-closed", status=1).stderr
+
+
 if __name__ == "__main__":
     sys.exit(run(jobs=2))
