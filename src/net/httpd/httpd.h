@@ -91,6 +91,10 @@ struct span httpd_path(struct span target);
 const struct sockaddr *httpd_client_address(struct httpd_conn *conn);
 /* As conn->input_ended, but it asks the socket, so it also sees an end that has just come. */
 bool httpd_input_has_ended(struct httpd_conn *conn);
+/* From on_end on. Until the response begins, the end of TLS then also ends the input, because a
+ * client may keep its socket open until the server has ended TLS too. If the client sends another
+ * request instead, the connection closes after this response. */
+void httpd_expect_bye(struct httpd_conn *conn);
 
 /* In on_head: on_end comes next, and the connection closes after the response. */
 void httpd_skip_body(struct httpd_conn *conn);
