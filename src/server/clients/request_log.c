@@ -132,6 +132,12 @@ void request_log_reply(struct request *k, const struct api_reply *r)
         audit(k, r, r->event);
 }
 
+void request_log_step(struct request *k, const struct api_reply *r)
+{
+    if (k->worker->server->conf.audit_log != NULL)
+        audit_results(k, r);
+}
+
 void request_log_end(struct request *k)
 {
     struct linelog *log = k->worker->server->conf.access_log;

@@ -6,5 +6,7 @@
 
 /* A reply to K is on its way; R as before its body was taken. */
 void request_log_reply(struct request *k, const struct api_reply *r);
+/* One of several writes of K is done, and R has its results. */
+void request_log_step(struct request *k, const struct api_reply *r);
 /* The request of K has ended. */
 void request_log_end(struct request *k);

@@ -2,6 +2,7 @@
 # suites: slow
 """/v2/pop works in a cluster with members of the last release, and shares a queue with that release's `pop`."""
 import os
+import re
 import subprocess
 import sys
 
@@ -39,7 +40,20 @@ def test_old_members_and_workers_agree_with_the_route(old):
             assert new.ask(method, held[job], form).status == 204
         assert new.ask("POST", "/v2/pop/q?raw").text == "e"
         assert [old_pop(queue) for queue in ("/q", "/q", "/q/failed")] == ["a\n", "", "b\n"]
-        wait_for(lambda: len({str(m.node("/q?recursive=true&hidden")) for m in g.all}) == 1, "the members differ")
+
+        # The new command also works at an old member, where it has no name, reason or fence.
+        for job in "fg":
+            assert first.ask("POST", "/v2/keys/q", "value=" + job).status == 201
+        assert "need servers that are newer" in first.ctl("pop", "--retry", "1s", "/q", "--", "true", status=4).stderr
+        assert "too old" in first.ctl("queue", "/q", status=4).stderr
+        assert first.ctl("pop", "/q", status=4, env=environment(COPSE_FENCE="/lost@1")).stdout == ""
+        assert first.ctl("lock", "/lock", "--", *first.ctl_words("pop", "/q")).stdout == "g\n"
+        assert "is now /q/failed/" in first.ctl("pop", "/q", "--", "false", status=1).stderr
+
+        # Old workers respect a delay, and old members take the receipt of a new one.
+        assert new.ask("POST", "/v2/keys/q", "value=later&delay=600").status == 201 and old_pop("/q") == ""
+        assert first.ask("POST", "/v2/keys/q", "value=h").status == 201 and first.ask("DELETE", hold()[1]).status == 204
+        wait_for(lambda: len({re.sub(r"'ttl': \d+", "", str(m.node("/q?recursive=true&hidden"))) for m in g.all}) == 1, "the members differ")
 
 
 if __name__ == "__main__":

@@ -1,0 +1,215 @@
+/* job_walk beside a plain array of jobs. The walk jumps over the runs of claimed jobs that it
+ * remembers, and a wrong jump would hide a job for ever. */
+#include "test.h"
+
+#include "api/keys/job_walk.h"
+#include "base/num.h"
+#include "base/proto/queue_names.h"
+#include "data/store/bulk.h"
+#include "data/store/node.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define NAMES 3000
+#define STEPS 300
+#define SEEDS 12
+
+enum { NEW_SLOT, OLD_SLOT }; /* of the two readers */
+
+struct place {
+    bool has_job, has_claim;
+    uint64_t busy_index; /* the last one after which it had no free job */
+};
+
+static struct {
+    struct store *store;
+    char queue[24]; /* each seed has its own, because the runs outlast a store */
+    unsigned random;
+    struct place now[NAMES], then[NAMES];
+    const struct version *old; /* the state `then`, pinned; or NULL */
+} model;
+
+static unsigned below(unsigned limit)
+{
+    return (unsigned)rand_r(&model.random) % limit;
+}
+
+static bool is_free(const struct place *p)
+{
+    return p->has_job && !p->has_claim;
+}
+
+static struct span key_of(unsigned name, const char *prefix, struct buf *out)
+{
+    SCOPED(buf) job = {0};
+    return queue_key_with(queue_key_at(span_of(model.queue), name, &job), prefix, out);
+}
+
+static void apply(enum op_verb verb, uint32_t flags, struct span key)
+{
+    struct store_result r;
+    const struct store_op op = {verb, .flags = flags, .path = key};
+    ck_assert_int_eq(store_apply(model.store, &op, 0, &r), V2_OK);
+}
+
+/* With `writes` false, only the array changes, as while a member lags. */
+static void change(unsigned name, bool has_job, bool has_claim, bool writes)
+{
+    SCOPED(buf) key = {0};
+    struct place *p = &model.now[name];
+    if (writes && has_job != p->has_job)
+        apply(has_job ? OP_PUT : OP_DELETE, 0, key_of(name, "", &key));
+    if (writes && (has_claim || p->has_claim)) /* a claim that stays is renewed */
+        apply(has_claim ? OP_PUT : OP_DELETE, 0, key_of(name, QUEUE_CLAIM_PREFIX, &key));
+    p->has_job = has_job;
+    p->has_claim = has_claim;
+}
+
+static void change_some(bool writes)
+{
+    unsigned first = below(NAMES), kind = below(8);
+    unsigned end = (unsigned)num_min(NAMES, first + (below(4) == 0 ? 1 + below(400) : 1));
+    for (unsigned name = first; name < end; name++) {
+        if (kind == 0)
+            change(name, false, below(2) == 0, writes); /* its claim may be left behind */
+        else if (kind <= 3 && (name == first || below(200) == 0))
+            change(name, true, false, writes);
+        else
+            change(name, true, true, writes);
+    }
+}
+
+static void publish(void)
+{
+    store_publish(model.store);
+    for (struct place *p = model.now; p < model.now + NAMES; p++)
+        if (!is_free(p))
+            p->busy_index = store_index(model.store);
+    (void)store_reclaim(model.store, 1000);
+}
+
+static void add_to_snapshot(struct bulk *b, struct span key, bool is_dir)
+{
+    struct err e;
+    uint64_t index = key.len > 1;
+    const struct bulk_node n = {
+        .path = key, .dir = is_dir, .created = index, .modified = index, .version = 1};
+    ck_assert_msg(bulk_add(b, &n, &e) == 0, "%s", e.text);
+}
+
+/* Its nodes claim to be old, so only the pages can tell the walk that they are new. */
+static void install_snapshot(void)
+{
+    SCOPED(buf) key = {0};
+    struct bulk *b = bulk_new(store_index(model.store) + 1 + below(3));
+    bulk_sum_trees(b);
+    add_to_snapshot(b, SPAN("/"), true);
+    add_to_snapshot(b, span_of(model.queue), true);
+    for (unsigned name = 0; name < NAMES; name++)
+        if (model.now[name].has_job)
+            add_to_snapshot(b, key_of(name, "", &key), false);
+    for (unsigned name = 0; name < NAMES; name++)
+        if (model.now[name].has_claim)
+            add_to_snapshot(b, key_of(name, QUEUE_CLAIM_PREFIX, &key), false);
+    store_take_over(model.store, bulk_finish(b));
+}
+
+/* Keys that are no jobs, among the jobs and among the claims. */
+static void write_other_key(void)
+{
+    static const char *const prefixes[] = {"", QUEUE_CLAIM_PREFIX, QUEUE_NOTE_PREFIX};
+    SCOPED(buf) key = {0};
+    (void)key_of(below(NAMES), prefixes[below(CP_COUNT(prefixes))], &key);
+    buf_char(&key, 'x');
+    apply(OP_PUT, 0, buf_as_span(&key));
+}
+
+static void refill_queue(void)
+{
+    apply(OP_DELETE, OP_DIR | OP_RECURSIVE, span_of(model.queue));
+    for (unsigned name = 0; name < NAMES; name++) {
+        model.now[name].has_job = model.now[name].has_claim = false;
+        change(name, true, below(500) > 0, true);
+    }
+}
+
+/* A reader with an old version may pass over a job that has been claimed or removed since. */
+static void check_walk(const struct version *v, const struct place *places)
+{
+    struct job_walk w;
+    unsigned name = 0;
+    ck_assert(job_walk_begin(&w, v, span_of(model.queue)));
+    for (;; name++) {
+        const struct node *job = job_walk_next_free(&w);
+        uint64_t found = NAMES;
+        ck_assert(job == NULL || num_u64(node_key(job), &found));
+        for (; name < found; name++)
+            if (is_free(&places[name]) && model.now[name].busy_index <= version_index(v))
+                ck_abort_msg("%s hides the job %u", model.queue, name);
+        if (job == NULL)
+            return;
+        ck_assert_msg(found == name && is_free(&places[name]), "%s offers %u", model.queue, name);
+    }
+}
+
+static void check_claims(const struct version *v)
+{
+    struct job_walk w;
+    const struct node *claim;
+    ck_assert(job_walk_begin(&w, v, span_of(model.queue)));
+    for (unsigned name = 0; name < NAMES; name++)
+        if (model.now[name].has_job &&
+            (job_walk_next(&w, &claim) == NULL || (claim != NULL) != model.now[name].has_claim))
+            ck_abort_msg("%s is wrong about the claim of %u", model.queue, name);
+    ck_assert_ptr_null(job_walk_next(&w, &claim));
+}
+
+static void take_step(void)
+{
+    unsigned kind = below(100);
+    if (kind < 6) {
+        for (unsigned i = below(4); i > 0; i--)
+            change_some(false);
+        install_snapshot();
+    } else if (kind < 8) {
+        refill_queue();
+    } else if (kind < 16) {
+        write_other_key();
+    } else {
+        for (unsigned i = 1 + below(3); i > 0; i--)
+            change_some(true);
+    }
+    publish();
+}
+
+TEST(a_walk_finds_exactly_the_free_jobs, .times = SEEDS)
+{
+    memset(&model, 0, sizeof model);
+    model.store = store_new();
+    model.random = (unsigned)_i + 1;
+    snprintf(model.queue, sizeof model.queue, "/seed-%d", _i);
+    apply(OP_PUT, OP_DIR, span_of(model.queue));
+    refill_queue();
+    publish();
+    for (unsigned step = 0; step < STEPS; step++) {
+        take_step();
+        const struct version *v = store_pin(model.store, NEW_SLOT);
+        if (below(4) > 0) /* otherwise the next walk meets more changes at once */
+            check_walk(v, model.now);
+        if (step % 16 == 0)
+            check_claims(v);
+        store_unpin(model.store, NEW_SLOT);
+        if (model.old != NULL && below(3) == 0) {
+            check_walk(model.old, model.then);
+            store_unpin(model.store, OLD_SLOT);
+            model.old = NULL;
+        } else if (model.old == NULL) {
+            model.old = store_pin(model.store, OLD_SLOT);
+            memcpy(model.then, model.now, sizeof model.then);
+        }
+    }
+    if (model.old != NULL)
+        store_unpin(model.store, OLD_SLOT);
+    store_free(model.store);
+}
