@@ -37,6 +37,16 @@ static struct level *open_level(struct render_object *o, const struct node *dir)
     return l;
 }
 
+static const struct node *next_child(struct level *l)
+{
+    const struct node *n;
+
+    do
+        n = read_next(&l->cursor);
+    while (n != NULL && node_belongs_to_job(n));
+    return n;
+}
+
 bool render_object_is_possible(const struct node *dir, struct buf *path)
 {
     struct render_object walk = {0};
@@ -44,7 +54,7 @@ bool render_object_is_possible(const struct node *dir, struct buf *path)
 
     open_level(&walk, dir);
     while (binary == NULL && walk.n_levels > 0) {
-        const struct node *n = read_next(&walk.levels[walk.n_levels - 1].cursor);
+        const struct node *n = next_child(&walk.levels[walk.n_levels - 1]);
 
         if (n == NULL)
             walk.n_levels--;
@@ -135,7 +145,7 @@ static void begin_line(const struct render_object *o, struct buf *b)
 static void step(struct render_object *o, struct buf *b)
 {
     struct level *l = &o->levels[o->n_levels - 1];
-    const struct node *child = l->is_list ? item_at(l->dir, l->written) : read_next(&l->cursor);
+    const struct node *child = l->is_list ? item_at(l->dir, l->written) : next_child(l);
 
     if (child == NULL) {
         o->n_levels--;

@@ -1,6 +1,6 @@
 /* A directory as one nested JSON object of names and values, in the bytes that pull --format json
- * writes. Hidden keys are included, and a directory with the names 0 to n is a list. The version
- * that holds the directory must stay pinned until the last piece. */
+ * writes. Hidden keys are included, but not those of jobs, and a directory with the names 0 to n is
+ * a list. The version that holds the directory must stay pinned until the last piece. */
 #pragma once
 
 #include "base/buf.h"
