@@ -1,0 +1,116 @@
+#include "data/store/history/rollback_jobs.h"
+
+#include "base/mem.h"
+#include "data/store/edit.h"
+#include "data/store/node.h"
+#include "data/store/path.h"
+
+#define SECOND_NS 1000000000
+
+static const struct node *past_node_at(const struct past_tree *past, struct span key)
+{
+    const struct node *n;
+    size_t missing;
+    return past_tree_find(past, key, &n, &missing) == V2_OK ? n : NULL;
+}
+
+/* Whether the plan creates or deletes a value at PATH. */
+static bool comes_or_goes(const struct version *v, const struct past_tree *past, struct span path)
+{
+    const struct node *then = past_node_at(past, path), *now = edit_node_at(version_root(v), path);
+    const struct node *only = then != NULL ? then : now;
+    return (then == NULL) != (now == NULL) && !node_is_dir(only) && !node_is_temporary(only) &&
+           !past_tree_is_below_temporary(past, path) &&
+           !read_is_below_temporary(version_root(v), path);
+}
+
+/* The removal of a whole queue is one change of its directory, so this finds none of its jobs. */
+enum v2_code rollback_jobs_find(struct rollback_jobs *out, const struct rollback_change *r,
+                                const struct version *v, struct span key)
+{
+    enum v2_code code = V2_OK;
+    struct past_tree *past = NULL; /* most rollbacks meet no job, and so need none */
+    struct past_list list;
+    struct past_item item;
+    past_list_begin(&list, v, key, UINT64_MAX, true);
+    while (code == V2_OK && out->example.len == 0 && past_list_next(&list, &item) &&
+           item.change->index > r->before) {
+        if (item.path.len == key.len || !queue_is_job_name(path_name(item.path)))
+            continue;
+        if (past == NULL)
+            past = past_tree_new(v, key, r->before, r->tree_bytes_max);
+        if (past == NULL)
+            code = V2_NO_MEMORY;
+        else if (comes_or_goes(v, past, item.path))
+            out->example = item.path;
+    }
+    past_list_fini(&list);
+    past_tree_free(past);
+    return code;
+}
+
+static bool brings_job_back(const struct version *v, const struct store_op *op)
+{
+    return op->verb == OP_PUT && (op->flags & OP_DIR) == 0 &&
+           queue_is_job_name(path_name(op->path)) &&
+           edit_node_at(version_root(v), op->path) == NULL;
+}
+
+/* The path gets its pointer when `paths` has stopped growing. */
+static void add_delay(struct rollback_jobs *out, const struct past_tree *past, struct span job,
+                      int64_t now_ns)
+{
+    SCOPED(buf) text = {0};
+    struct span key = queue_key_with(job, QUEUE_CLAIM_PREFIX, &text);
+    const struct node *claim = past_node_at(past, key);
+    if (claim == NULL || node_expires_ns(claim) <= now_ns ||
+        !span_eq(node_value(claim), SPAN(QUEUE_DELAYED)))
+        return;
+    buf_span(&out->paths, key);
+    txn_list_add(&out->delays)->op =
+        (struct store_op){OP_PUT, .flags = OP_HAS_TTL,
+                          .ttl_s = (uint64_t)(node_expires_ns(claim) - now_ns - 1) / SECOND_NS + 1,
+                          .path.len = key.len, .value = SPAN(QUEUE_DELAYED)};
+}
+
+enum v2_code rollback_jobs_plan_delays(struct rollback_jobs *out, const struct rollback_change *r,
+                                       const struct version *v, struct span key, struct buf *cause)
+{
+    const struct txn_list *ops = &r->plan.txn.then;
+    unsigned first = 0;
+    while (first < ops->n && !brings_job_back(v, &ops->op[first].op))
+        first++;
+    if (first == ops->n)
+        return V2_OK;
+
+    SCOPED(buf) claim = {0};
+    if (span_eq(ops->op[first].op.path, key)) { /* the claim of that job lies outside the key */
+        uint64_t found;
+        key = queue_key_with(key, QUEUE_CLAIM_PREFIX, &claim);
+        enum v2_code code =
+            past_resolve(v, key, &(struct past_when){.index = r->before}, true, &found, cause);
+        if (code != V2_OK)
+            return code;
+    }
+    struct past_tree *past = past_tree_new(v, key, r->before, r->tree_bytes_max);
+    if (past == NULL)
+        return V2_NO_MEMORY;
+    for (unsigned i = first; i < ops->n; i++)
+        if (brings_job_back(v, &ops->op[i].op))
+            add_delay(out, past, ops->op[i].op.path, r->now_ns);
+    past_tree_free(past);
+
+    const char *path = out->paths.ptr;
+    for (unsigned i = 0; i < out->delays.n; i++) {
+        out->delays.op[i].op.path.ptr = path;
+        path += out->delays.op[i].op.path.len;
+    }
+    return V2_OK;
+}
+
+void rollback_jobs_fini(struct rollback_jobs *jobs)
+{
+    mem_free(jobs->delays.op);
+    buf_fini(&jobs->paths);
+    *jobs = (struct rollback_jobs){0};
+}

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+# suites: address release
+"""A rollback runs no job twice, drops none, and makes none due before its time."""
+import sys
+
+from lib.harness import run, wait_for
+from lib.member import Member
+from system.pop.helpers.queues import add, hold, listed, nodes, numbers, refusal, take, values
+
+QUEUE = "/app/q"
+MONTH_S = 2592000
+
+
+def test_the_undo_of_a_large_queue_keeps_all_delays():
+    """With its delays, the first is too large for one transaction. The second is too large without them."""
+    with Member() as m:
+        for batches, options in (2, []), (4, ["--in-steps"]):
+            queue = "/q%d" % batches
+            for _ in range(batches):
+                m.ask("POST", "/v2/txn", {"then": [{"action": "append", "key": queue, "value": "x", "delay": MONTH_S}] * 1100})
+            m.ctl("rm", "-r", queue)
+            m.ctl("rollback", *options, queue)
+            assert numbers(m, queue) == [0, 0, 1100 * batches, 0]
+
+
+def test_jobs_go_back_only_if_the_caller_says_so():
+    for happen in lambda m: take(m, queue=QUEUE), lambda m: add(m, "bob", queue=QUEUE):
+        with Member() as m:
+            key = add(m, "ann", queue=QUEUE)
+            to = m.put("/app/setting", "good")
+            m.put("/app/setting", "typo")
+            happen(m)
+            before = m.index()
+            for form in "to=%d" % to, "to=%d&dryRun" % to, "":
+                response = m.ask("POST", "/v2/history/app", form)
+                assert refusal(response) == (400, 209) and response.json["job"].startswith(QUEUE + "/0")
+            assert "add --jobs" in m.ctl("rollback", "/app", status=4).stderr and m.index() == before
+            m.ctl("rollback", "--jobs", "--to", str(to), "/app")
+            assert (m.get("/app/setting"), values(m, QUEUE), m.get(key)) == ("good", ["ann"], "ann")
+
+
+def test_settings_go_back_beside_jobs_that_are_not_touched():
+    with Member() as m:
+        add(m, "waits", queue=QUEUE)
+        to = m.put("/app/setting", "good")
+        m.put("/app/setting", "typo")
+        m.ctl("rm", add(m, "came and went", queue=QUEUE))
+        add(m, "has a ttl&ttl=600", queue=QUEUE)
+        hold(m, queue=QUEUE)
+        assert "_copse" not in m.ctl("rollback", "--to", str(to), "/app").stderr and m.get("/app/setting") == "good"
+
+        change = m.put("/app/setting", "typo")
+        add(m, "new", queue=QUEUE)
+        m.ctl("rollback", "--change", str(change), "/app")
+        assert m.get("/app/setting") == "good" and numbers(m, QUEUE) == [2, 1, 0, 0]
+
+
+def test_the_undo_of_a_removal_brings_back_the_waiting_jobs_with_their_delays():
+    for removed in "/app", QUEUE:
+        with Member() as m:
+            add(m, "done", "running", "waiting", "later&delay=%d" % MONTH_S, queue=QUEUE)
+            take(m, queue=QUEUE)
+            hold(m, queue=QUEUE)
+            m.ctl("rm", "-r", removed)
+            done = m.ctl("rollback", removed)
+            assert "_copse" not in done.stdout + done.stderr
+            assert values(m, QUEUE) == ["running", "waiting", "later", "delayed"]
+            assert MONTH_S - 3600 < listed(m, QUEUE)[2]["delay"] <= MONTH_S
+
+
+def test_a_cancelled_job_returns_with_its_delay():
+    for names_job in True, False:
+        with Member() as m:
+            key = add(m, "later&delay=%d" % MONTH_S, queue=QUEUE)
+            change = m.ask("DELETE", "/v2/keys" + key).json["node"]["modifiedIndex"]
+            wait_for(lambda m=m: nodes(m, QUEUE) == [], "the delay stays")
+            m.ctl("rollback", *([key] if names_job else ["--change", str(change), QUEUE]))
+            assert numbers(m, QUEUE) == [0, 0, 1, 0]
+
+
+def test_a_delay_that_is_over_does_not_return():
+    with Member() as m:
+        add(m, "soon&delay=1", queue=QUEUE)
+        m.ctl("rm", "-r", "/app")
+        m.put("/clock", "x&ttl=1")
+        wait_for(lambda: m.node("/clock") is None, "the time does not pass")
+        m.ctl("rollback", "/app")
+        assert values(m, QUEUE) == ["soon"]
+
+
+if __name__ == "__main__":
+    sys.exit(run(jobs=2))
