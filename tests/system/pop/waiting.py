@@ -113,6 +113,7 @@ def test_a_worker_that_stays_gets_its_job_over_tls():
     with tls_servers() as (m, addresses, context):
         for address in addresses:
             with context.wrap_socket(socket.create_connection(address), server_hostname=address[0]) as s:
+                s.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 for sends_more in False, False, True:
                     waiter(m, connection=s)
                     wait_for(lambda: has_waiters(m, 1), "the take does not wait")
@@ -121,7 +122,8 @@ def test_a_worker_that_stays_gets_its_job_over_tls():
                     add(m, "the-job")
                     assert read_until(s, b"the-job").startswith(b"HTTP/1.1 200") and numbers(m) == [0] * 4
                     wait_for(lambda: has_waiters(m, 0), "a take that has ended still counts")
-                assert s.recv(4096) == b""
+                rest = s.makefile("rb").read()  # the second request is answered if the job was quicker
+                assert rest == b"" or b"etcdserver" in rest
 
 
 if __name__ == "__main__":
