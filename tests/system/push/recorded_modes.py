@@ -107,8 +107,6 @@ def test_a_mistaken_mode_of_push_is_reported(m):
                           (["--mode", "private", "--mode", "600"], "octal number"), (["--mode", "600", "--ignore-modes"], "exclude each other")]:
         assert reason in m.ctl("push", *words, "repository", "/web", status=1).stderr
     m.ctl("ls", "/web", status=4)
-    assert m.ctl("push", "--mode", "pasword=600", "--mode", "start=700", "repository", "/web").stderr == \
-        "Warning: --mode: no file matches pasword\n"
 
 
 def test_standard_input_gives_no_mode(m):

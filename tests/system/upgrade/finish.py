@@ -126,6 +126,10 @@ def test_until_then_push_refuses_what_3_0_0_has_refused(old):
             path.chmod(mode)
             for server in released, m:
                 assert [push(server, *flags, str(path), "/" + name + "-key") for flags in ([], ["--ignore-modes"], [])] == [status, 0, 0], name
+        write(pathlib.Path(m.dir), {".copsemodes": "plain 600"})
+        words = os.path.join(m.dir, "plain"), "/plain-key"
+        assert "\nmode: 600\n" in m.ctl("push", *words, status=1).stderr, "a declared mode is needed for an existing key too"
+        m.ctl("push", "--ignore-modes", *words)
         finish(m)
         for name, *_ in files:
             m.ctl("push", os.path.join(m.dir, name), "/new/" + name + "-key")

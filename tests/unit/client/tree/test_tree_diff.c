@@ -190,12 +190,15 @@ static const struct {
     {"600", "755", TREE_MODE_OF_FILE, "new", "700", true},
     {"600", "644", TREE_MODE_GIVEN, "old", "644", true},
     {"755", "644", TREE_MODE_OF_FILE, "old", "644", true},
-    {"644", "600", TREE_MODE_OF_FILE, "old", "600", true},
+    {"644", "600", TREE_MODE_OF_FILE, "old", NULL, false},
+    {"644", "700", TREE_MODE_OF_FILE, "old", "755", true},
+    {"644", "600", TREE_MODE_GIVEN, "old", "600", true},
+    {"644", "600", TREE_MODE_GENERAL, "old", "600", true},
     {"none", "600", TREE_MODE_OF_FILE, "new", NULL, false},
     {"none", "600", TREE_MODE_OF_KEY, "new", "600", true},
     {"none", "755", TREE_MODE_OF_FILE, "old", "755", true},
     {"none", "644", TREE_MODE_OF_FILE, "old", NULL, false},
-    {"none", "644", TREE_MODE_OF_FILE, "new", "644", false},
+    {"none", "644", TREE_MODE_OF_FILE, "new", NULL, false},
     {"none", "644", TREE_MODE_GIVEN, "old", "644", true},
 };
 
