@@ -85,6 +85,20 @@ def test_an_import_changes_a_mode_alone_and_keeps_one_that_it_does_not_name(m):
     assert delivered(m, "/web") == dict.fromkeys("abc", 0o600)
 
 
+def test_an_export_takes_an_x_away_again_but_opens_no_key(m):
+    """A line that is not part of a whole export says nothing of the mode."""
+    save(m)
+    m.ctl("push", "repository", "/web")
+    lines = m.ctl("export", "/web").stdout
+    for mode, after in ("755", 0o644), ("700", 0o600):
+        m.ctl("push", "--mode", "app.conf=" + mode, "repository", "/web")
+        assert m.ctl("import", "--ignore-modes", input=lines).stdout.startswith("0 written")
+        assert m.ctl("import", input=lines.splitlines()[0]).stdout.startswith("0 written")
+        assert "(mode %s -> %o)" % (mode, after) in m.ctl("import", "--dry-run", input=lines).stdout
+        assert m.ctl("import", input=lines).stdout.startswith("1 written")
+        assert delivered(m, "/web") == {**MODES, "app.conf": after}
+
+
 def test_a_dry_run_and_the_history_show_a_new_mode(m):
     save(m)
     assert m.ctl("push", "--dry-run", "repository", "/web").stdout.count("(mode ") == 2
