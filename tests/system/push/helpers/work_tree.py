@@ -12,10 +12,12 @@ def write(home, files):
             (home / name).write_bytes(value if isinstance(value, bytes) else value.encode())
 
 
-def git(home, *words):
+def git(home, *words, date=""):
+    """DATE is that of a new commit."""
     settings = "user.name=Ann", "user.email=ann@example.com", "protocol.file.allow=always"
+    variables = {"PATH": "/usr/bin:/bin:/usr/local/bin", "HOME": str(home), **({"GIT_COMMITTER_DATE": date} if date else {})}
     return subprocess.run(["git", *(word for pair in settings for word in ("-c", pair)), *words], cwd=home, check=True, text=True,
-                          capture_output=True, env={"PATH": "/usr/bin:/bin:/usr/local/bin", "HOME": str(home)}).stdout.strip()
+                          capture_output=True, env=variables).stdout.strip()
 
 
 def commit(home, files, subject="first"):

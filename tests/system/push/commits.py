@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+# suites: address release
+"""push --git records its commit, and refuses a checkout that would take newer commits back."""
+import re
+import socket
+import sys
+
+from lib import quick_passwords
+from lib.harness import needs, run
+from lib.member import Proxy, environment
+from lib.mock import Mock
+from system.pull.helpers.machine import Machine, content
+from system.push.helpers.work_tree import commit, git, write
+
+LACKS = "this checkout lacks the commit "
+
+
+def two_commits(m):
+    """Makes the checkouts "old" and "repo", which is one commit ahead. Returns that commit."""
+    commit(m.home / "repo", {"web": {"a": "1"}, "db": {"a": "1"}})
+    git(m.home, "clone", "-q", "repo", "old")
+    return commit(m.home / "repo", {"web": {"a": "2"}})
+
+
+def push(m, *words, **how):
+    assert m.ctl("push", "--git", *words, **how).stderr == ""
+
+
+def refused(m, *words):
+    index = m.index()
+    text = m.ctl("push", "--git", *words, status=1).stderr
+    assert text.startswith(LACKS) and m.index() == index, text
+    return text
+
+
+def record(m, key):
+    return (m.get("/_copse-commits%s/_pushes" % key) or "").splitlines()
+
+
+def test_an_old_checkout_is_refused_unless_it_is_forced(m):
+    newer = two_commits(m)
+    push(m, "repo", "/cfg", env=environment(USER="ann"))
+    text = refused(m, "old", "/cfg")
+    assert re.fullmatch(LACKS + r"%s, which ann@%s pushed to /cfg at \d{4}-\d\d-\d\dT\d\d:\d\d:\d\dZ\. Merge that commit, or add --force "
+                        r"to take its changes back; nothing was written\n" % (newer, re.escape(socket.gethostname())), text)
+    for words in ("old/web", "/cfg/web"), ("old/web/a", "/cfg/web/a"), ("--canary", "1", "old", "/cfg"):
+        refused(m, *words)
+    done = m.ctl("push", "--git", "--dry-run", "old", "/cfg")
+    assert done.stderr.startswith("Warning: " + LACKS) and "/cfg/web/a" in done.stdout
+    assert "--force needs --git" in m.ctl("push", "--force", "old", "/cfg", status=1).stderr
+    push(m, "--force", "old", "/cfg")
+    commit(m.home / "old", {"db": {"a": "2"}})
+    push(m, "old", "/cfg")
+    refused(m, "repo", "/cfg")
+    git(m.home / "repo", "pull", "-q", "--no-rebase", "--no-edit", "../old")
+    push(m, "repo", "/cfg")
+    assert (m.get("/cfg/web/a"), m.get("/cfg/db/a")) == ("2", "2")
+
+
+def test_a_later_push_of_a_part_counts_unless_that_is_excluded(m):
+    two_commits(m)
+    push(m, "old", "/cfg")
+    push(m, "repo/web", "/cfg/web")
+    assert "pushed to /cfg/web at" in refused(m, "old", "/cfg")
+    commit(m.home / "old", {"db": {"a": "2"}})
+    push(m, "--exclude", "web", "old", "/cfg")
+    commit(m.home / "repo", {"web": {"a": "3"}})
+    push(m, "repo/web", "/cfg/web")
+
+
+def test_what_takes_no_commit_back_needs_no_option(m):
+    two_commits(m)
+    push(m, "old", "/cfg")
+    push(m, "repo", "/cfg")
+    m.ctl("rollback", "/")
+    assert m.get("/cfg/web/a") == "1", "the record is no change to undo"
+    push(m, "old", "/cfg")
+    assert len(record(m, "/cfg")) == 2, "an old checkout that changes nothing is not recorded"
+    push(m, "repo", "/cfg")
+    index = m.index()
+    push(m, "repo", "/cfg")
+    assert m.index() == index
+    for value in "12":  # another repository feeds a directory below the key
+        commit(m.home / "team", {"t": value})
+        push(m, "team", "/cfg/team")
+        commit(m.home / "repo", {"db": {"a": value + "0"}})
+        push(m, "repo", "/cfg")
+    m.ctl("rm", "-r", "/cfg")
+    push(m, "old", "/cfg")
+
+
+def test_a_shallow_clone_is_refused_if_it_can_tell(m):
+    def clone(name, date):
+        git(m.home / "repo", "commit", "-q", "-a", "--allow-empty", "-m", name, date=date)
+        git(m.home, "clone", "-q", "--depth", "1", (m.home / "repo").as_uri(), name)
+    commit(m.home / "repo", {"a": "0"})
+    for name, date in ("first", "2020-01-01 10:00"), ("second", "2020-01-02 10:00"), ("third", "2020-01-03 10:00"):
+        write(m.home / "repo", {"a": name})
+        clone(name, date)
+    push(m, "second", "/cfg")
+    refused(m, "first", "/cfg")
+    push(m, "third", "/cfg")
+
+
+def test_a_push_to_the_root_is_guarded_and_spares_the_records(m):
+    two_commits(m)
+    push(m, "repo/db", "/db")
+    push(m, "--delete", "repo", "/")
+    assert "pushed to / at" in refused(m, "--delete", "old", "/")
+    refused(m, "old/web", "/web")
+    assert len(record(m, "/db")) == 1
+    m.ctl("pull", "/", "dest")
+    assert content(m.dest) == {"web": {"a": b"2"}, "db": {"a": b"1"}}
+    assert "commits" not in m.ctl("export").stdout
+
+
+def test_an_account_needs_no_further_permission(m):
+    two_commits(m)
+    accounts = {"both": ["/env/both", "/env/both/*"], "below": ["/env/below/*"], "value": ["/env/value"]}
+    for key in "/env/both", "/env/below":
+        m.put(key + "/db/a")
+    m.enable_accounts(**{name: (patterns, patterns) for name, patterns in accounts.items()})
+    with Proxy(of=[m]) as proxy:
+        for name, part in ("both", ""), ("below", ""), ("value", "/web/a"):
+            login = "--endpoints", proxy.url, "-u", "%s:%spw" % (name, name)
+            push(m, *login, "repo" + part, "/env/" + name)
+            assert ", which %s@" % name in refused(m, *login, "old" + part, "/env/" + name)
+
+
+def test_a_push_reads_only_the_records_that_concern_it(m):
+    def answer(request):
+        response = m.ask(request.command, request.path, request.body or None)
+        bodies.append(response.body)
+        names = "ETag", "X-Etcd-Index", "X-Copse-Facts"
+        request.reply(response.status, response.body, *((name, response.headers[name]) for name in names if name in response.headers))
+    bodies = []
+    two_commits(m)
+    for key in "/pr/other", "/else":
+        m.put("/_copse-commits%s/_pushes" % key, "unrelated")
+    push(m, "repo", "/pr/1")
+    with Mock(answer) as relay:
+        refused(m, "--endpoints", relay.url, "old", "/pr/1")
+    assert not any(b"unrelated" in body for body in bodies)
+
+
+def test_a_record_is_short_and_may_be_damaged(m):
+    two_commits(m)
+    name = "/_copse-commits/cfg/_pushes"
+    m.put("/cfg/x")
+    m.ctl("set", name, input="1 2 3\n\n1 1 1 nothex0 1 1 x\n" * 10)
+    push(m, "old", "/cfg")
+    assert len(record(m, "/cfg")) == 20
+    m.ctl("set", name, "1 1 1 %s 1 %d \x1b[2Jann" % ("a" * 40, 2**63 - 1))
+    assert "\x1b" not in refused(m, "repo", "/cfg")
+    m.ctl("rm", name)
+    m.ctl("mkdir", name)
+    assert "Warning: the commit is not recorded" in m.ctl("push", "--git", "repo", "/cfg").stderr
+    assert m.get("/cfg/web/a") == "2"
+
+
+if __name__ == "__main__":
+    needs("git")
+    quick_passwords.use()
+    sys.exit(run(jobs=3, each=Machine))
