@@ -117,8 +117,8 @@ def test_pop_retries_a_removal_for_30_s():
     with Member() as m:
         for job in "first", "second":
             m.ask("POST", "/v2/keys/q", "value=" + job)
-        assert refused_for(m, "POST /v2/txn", [15], "pop", *TTL, "/q") == (0, "first\n")
-        assert refused_for(m, "POST /v2/txn", [15, 15], "pop", *TTL, "/q")[0] == 4
+        assert refused_for(m, "DELETE /v2/pop", [15], "pop", *TTL, "/q") == (0, "first\n")
+        assert refused_for(m, "DELETE /v2/pop", [15, 15], "pop", *TTL, "/q")[0] == 4
         assert m.ctl("pop", *TTL, "/q").stdout == "second\n"
 
 

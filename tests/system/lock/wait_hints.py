@@ -47,7 +47,7 @@ def test_such_a_timeout_waits_for_a_job_but_not_for_a_silent_server(m):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         servers = "http://127.0.0.1:%d,%s" % (silent.getsockname()[1], m.url)
         with Background(client(m, "--endpoints %s pop --timeout 1h /later" % servers)) as pop:
-            wait_for(m.watchers, "a watch")
+            wait_for(lambda: "\ncopse_http_watches 0\n" not in m.ask("GET", "/metrics").text, "a take that waits")
             m.ctl("mk", "--in-order", "/later", "the job")
             assert pop.ended() == 0 and "the job" in pop.text()
 
