@@ -51,6 +51,7 @@ source_tree() {
     echo new b >src/sub/b
     seq 9000 >src/long
     ln -s a src/link
+    echo "sub 600" >src/.copsemodes
 }
 
 repository() {
