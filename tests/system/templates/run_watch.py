@@ -108,6 +108,39 @@ def test_a_program_that_ignores_sigterm_is_killed_with_its_children():
         wait_for(lambda: all(state_of(int(pid)) == "Z" for pid in second), "the program outlives run")
 
 
+def test_the_new_program_gets_the_newest_variables_but_waits_for_no_silent_server():
+    script = """trap 'echo "[term]"; until rm go 2>/dev/null; do sleep 0.05; done; exit 7' TERM
+    echo "[start $A]"; """ + IDLE
+    with member() as m, watching(m, script) as client:
+        go = pathlib.Path(m.dir, "go")
+        client.says("[start 1]")
+        m.put("/e/A", "undone")
+        client.says("[term]")
+        m.put("/e/A", "2")
+        go.touch()
+        client.says("[start", 2)
+        assert events(client) == ["start 1", "term", "start 2"]
+        client.kill()
+    with member() as m, Background([os.environ["COPSE"], "--endpoints", m.url, "run", "--watch", "/e", "--", "sh", "-c", script], cwd=m.dir) as client:
+        client.says("[start 1]")
+        m.put("/e/A", "2")
+        client.says("[term]")
+        m.signal(signal.SIGSTOP)
+        try:
+            pathlib.Path(m.dir, "go").touch()
+            client.says("[start 2]")
+        finally:
+            m.signal(signal.SIGCONT)
+        client.kill()
+
+
+def test_sigwinch_reaches_the_program():
+    with member() as m, watching(m, "trap 'exit 9' WINCH; " + SERVICE) as client:
+        client.says("[start 1]")
+        client.send_signal(signal.SIGWINCH)
+        assert client.ended() == 9
+
+
 def test_sigterm_during_a_restart_starts_no_program():
     script = """trap 'trap "" TERM; echo "[term]"; until [ -e go ]; do sleep 0.05; done; exit 7' TERM
     echo "[start $A]"; """ + IDLE
