@@ -53,8 +53,8 @@ def test_unhealthy_machine_is_passed_over_and_blames_no_change():
         done = site.ctl("-o", "json", *site.push_words("81", "--canary", "2"))
         warning, *lines = done.stderr.splitlines()
         assert warning.startswith("Warning: b is the only healthy machine") and lines == ["trying on b", "b passed"], done.stderr
-        judged = site.ctl("rollout", "--change", str(json.loads(done.stdout)["change"]), "--wait", str(PATIENCE_S))
-        assert judged.stderr == "Note: a does not count: it has failed since before the change\n"
+        judged = site.ctl("rollout", "--change", str(json.loads(done.stdout)["change"]), "--wait", str(PATIENCE_S), status=5)
+        assert judged.stderr.endswith("not every machine has confirmed change %d\n" % json.loads(done.stdout)["change"]), "a lacks it"
 
 
 def test_revert_gets_through():

@@ -80,8 +80,10 @@ def test_waiter_is_awaited_unless_it_waits_in_vain():
         holder = dict(c.failed, blames_change=False, fails_since=c.before["read"], lock={"key": "/lock", "use": "held"})
         store(c.site, "holder", holder, 0)
         with c.waiting(waiter) as waiting:
+            store(c.site, "holder", c.after, 0)
             store(c.site, "m", c.after, 0)
             assert waiting.ended() == 0
+        store(c.site, "holder", holder, 0)
         store(c.site, "m", waiter, 0)
         c.site.ctl("rollout", "--change", str(c.index), "--wait", "1h", status=5, env=environment(COPSE_FENCE="/lock@1"))
         store(c.site, "holder", dict(holder, unhealthy=SICK), 0)
@@ -119,8 +121,7 @@ def test_change_needs_a_reader_that_is_current(c, m, has_history):
     c.fresh_report(key="/db")
     c.index = m.put("/web/port", "82")
     reader = dict(pull_once(c.site, "m"), heartbeat=3600)
-    failed = dict(reader, state="failed", error="no", fails_since=c.index - 1)
-    assert c.judge(5, failed, "--wait", "1h").endswith("Error:  no machine that reads change %d is current\n" % c.index)
+    assert c.judge(5, reader, "--wait", "1h", age_s=GONE_S).endswith("Error:  no machine that reads change %d is current\n" % c.index)
     assert c.judge(0, reader) == ""
     c.index = m.put("/readme")
     note = c.judge(0)
@@ -136,12 +137,33 @@ def test_reader_of_any_key_of_a_transaction_will_do(c, m, _):
     assert "does not count" in c.judge(0, last, age_s=GONE_S)
 
 
+@with_and_without_history
+def test_stuck_machine_counts_only_if_it_lacks_the_change(c, m, _):
+    for stuck in c.failed, c.refused:
+        assert "not every machine has confirmed" in c.judge(5, dict(stuck, fails_since=c.before["read"]), "--wait", "1h")
+    m.put("/db/port")
+    other = dict(pull_once(c.site, "m", key="/db"), heartbeat=3600, state="failed", error="no", fails_since=m.index())
+    c.index = m.put("/web/port", "82")
+    c.fresh_report()
+    assert c.judge(0, other, "--wait", "1h") == "Note: m does not count: it has failed since before the change\n"
+
+
+def test_only_an_edit_of_a_changed_file_counts():
+    with a_change() as c:
+        edited = dict(c.after, state="edited", error="changed by hand")
+        files = {"count": 1, "paths": ["a"]}
+        c.judge(0, dict(edited, added=files))
+        c.judge(0, dict(edited, edited=files, edit_index=c.before["read"]))
+        for more in {}, {"edited": files}, {"edited": files, "added": files, "edit_index": c.index}:
+            c.judge(5, dict(edited, **more), "--wait", "1h")
+        c.judge(5, dict(c.before, state="edited", error="not written by pull", added=files))
+
+
 def test_machines_that_do_not_count_are_listed():
     with a_change() as c:
         earlier = c.before["read"]
         for why, report, age_s in (("it was gone when rollout began", c.before, GONE_S),
                                    ("it runs pull without --watch", dict(c.before, heartbeat=0), None),
-                                   ("it has failed since before the change", dict(c.refused, fails_since=earlier), 0),
                                    ("it has failed since before the change", dict(c.unhealthy, fails_since=earlier), 0)):
             assert c.judge(0, report, "--wait", "1h", age_s=age_s) == "Note: m does not count: %s\n" % why
             line = c.site.ctl("-o", "json", "rollout", "--change", str(c.index), "--wait", "1h", "/status/m", status=5).stdout
