@@ -28,3 +28,6 @@ void canary_check_fleet(struct canary *c);
 void canary_begin_wave(struct canary *c, uint64_t now_ms);
 /* Asks the machines that the wave lacks, begins the next wave, or lets the change be written. */
 void canary_advance(struct canary *c, uint64_t now_ms);
+/* Appends a warning if the change will end an edit by hand on that machine, or may do so. */
+void canary_warn_of_edits(struct buf *out, const struct fleet *fleet,
+                          const struct fleet_machine *machine);

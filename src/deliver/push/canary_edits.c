@@ -1,0 +1,65 @@
+/* Tells which edits by hand a change will end, as far as the reports show that. */
+#include "deliver/push/canary_priv.h"
+
+#include "deliver/report/key_set.h"
+
+/* Whether the change writes the key that an input has for `path`. */
+static bool touches(const struct fleet *fleet, const struct report *report, const char *path)
+{
+    SCOPED(buf) key = {0};
+
+    for (size_t i = 0; i < report_inputs_count(report); i++) {
+        const char *input = report_input_at(report, i).key;
+
+        buf_clear(&key);
+        buf_span(&key, span_of(input));
+        if (strcmp(path, ".") != 0)
+            buf_printf(&key, "%s%s", strcmp(input, "/") != 0 ? "/" : "", path);
+        if (key_set_meets(fleet->touched, buf_as_span(&key)))
+            return true;
+    }
+    return false;
+}
+
+/* Any key can change a rendered file. `out` borrows the paths. */
+static void add_touched(const struct fleet *fleet, const struct report *report,
+                        const struct report_files *files, struct report_files *out)
+{
+    for (size_t i = 0; i < files->paths_count; i++) {
+        if (!report->renders && !touches(fleet, report, files->paths[i]))
+            continue;
+        out->count++;
+        if (out->paths_count < REPORT_PATHS_MAX)
+            out->paths[out->paths_count++] = files->paths[i];
+    }
+}
+
+void canary_warn_of_edits(struct buf *out, const struct fleet *fleet,
+                          const struct fleet_machine *machine)
+{
+    const struct report *report = &machine->before;
+    /* An earlier release names no file, and ends its edits at any change. */
+    bool has_unnamed =
+        report->edited.count > report->edited.paths_count ||
+        (report->state == REPORT_EDITED && report->edited.count + report->added.count == 0);
+    struct report_files ended = {0};
+
+    if (report_is_foreign(report, fleet->cluster))
+        return;
+    add_touched(fleet, report, &report->edited, &ended);
+    if (!report->renders) /* a template seldom makes a file of that name */
+        add_touched(fleet, report, &report->added, &ended);
+    if (ended.count == 0 && !has_unnamed)
+        return;
+
+    /* A later layer may override the key that changes. */
+    bool is_certain = ended.count > 0 && !report->renders && report_inputs_count(report) == 1;
+
+    buf_printf(out, "Warning: this change %s replace what was edited by hand on %s",
+               is_certain ? "will" : "may", machine->name);
+    if (ended.count > 0) {
+        buf_lit(out, ": ");
+        report_files_name(out, &ended);
+    }
+    buf_lit(out, ". There, copse kept then has a copy\n");
+}
