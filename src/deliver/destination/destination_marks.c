@@ -39,14 +39,6 @@ int destination_mark(struct destination *d, struct destination_marks marks, stru
     return is_same ? 0 : destination_write_marks(d, marks, e);
 }
 
-int destination_mark_index(struct destination *d, uint64_t index, struct err *e)
-{
-    struct destination_marks marks = d->marks;
-
-    marks.index = index;
-    return destination_mark(d, marks, e);
-}
-
 int destination_mark_reload(struct destination *d, bool is_due, struct err *e)
 {
     struct destination_marks marks = d->marks;

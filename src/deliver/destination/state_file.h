@@ -17,12 +17,20 @@ struct state_dir {
 /* Replaces the file durably. Only we can read it. */
 int state_file_write(struct state_dir dir, const char *name, struct span bytes,
                      struct err *e) CP_MUST_CHECK;
+/* The same, but it writes nothing if the file has these bytes. */
+int state_file_update(struct state_dir dir, const char *name, struct span bytes,
+                      struct err *e) CP_MUST_CHECK;
 /* A file that is missing already is fine. */
 int state_file_remove(struct state_dir dir, const char *name, struct err *e) CP_MUST_CHECK;
+/* False only if the file is known to be missing. */
+bool state_file_may_exist(struct state_dir dir, const char *name);
 /* Appends the bytes. Fails with -ENOENT if the file is missing, and with ERR_MALFORMED if it is in
  * another format; `out` then has the file as it is. */
 int state_file_read(struct state_dir dir, const char *name, struct buf *out,
                     struct err *e) CP_MUST_CHECK;
+/* For a file that pull can do without: `out` stays empty if it is missing or damaged. */
+int state_file_read_or_empty(struct state_dir dir, const char *name, struct buf *out,
+                             struct err *e) CP_MUST_CHECK;
 
 /* For files that are a sequence of numbers of eight bytes, and of texts with their length in front.
  * A number above `max` reads as 0, and marks the reader as wrong. */

@@ -25,6 +25,8 @@ static inline bool machine_is_stuck(const struct machine *m)
 
 /* Makes a round due that does not wait for a run of CMD. */
 void machine_hurry(struct machine *m);
+/* For the outcome of a delivery or an inspection. */
+void machine_note_added(struct machine *m, const struct machine_event *event);
 /* The files in place must not stay. */
 void machine_abandon_files(struct machine *m, uint64_t now_ms);
 void machine_fail_trial(struct machine *m, const char *why, uint64_t now_ms);

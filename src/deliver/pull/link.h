@@ -9,6 +9,7 @@
 #include "deliver/inputs/source.h"
 #include "deliver/inputs/trial_inputs.h"
 #include "deliver/machine/machine.h"
+#include "deliver/pull/deleted_directory.h"
 #include "deliver/pull/report_store.h"
 #include "deliver/pull/settings.h"
 
@@ -29,6 +30,7 @@ struct link_news {
     struct machine_event event; /* EVENT_READ, EVENT_READ_FAILED, EVENT_TRIAL or EVENT_LOCK */
     struct err why; /* of a failed read; or which key is missing, if it is the only one */
     struct inputs *real, *trial;
+    struct key_origin origin;
     uint64_t cluster_id; /* that the link follows after a read; else 0 */
 };
 

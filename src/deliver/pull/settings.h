@@ -12,7 +12,7 @@ struct pull_settings {
     struct buf lock, holder;     /* its clean key and its value, with a NUL; empty without --lock */
     struct buf source;           /* for `delivery` */
     struct buf at;               /* as the server takes it; empty: now */
-    bool prints, is_dry_run, reports_output;
+    bool prints, is_dry_run, shows_closed, reports_output;
     struct machine_rules rules;
     struct recipe recipe;
     struct delivery_settings delivery;

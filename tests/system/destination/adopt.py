@@ -6,10 +6,10 @@ import shutil
 import sys
 
 from lib.background import Background
-from lib.harness import run
+from lib.harness import run, wait_for
 from lib.probes import needs_tracing
 from system.destination.helpers.copies import kept, printed
-from system.pull.helpers.machine import Machine, content
+from system.pull.helpers.machine import RELOAD, REPORT, Machine, content
 
 NEW = {"main": b"new", "on": {"site": b"new"}}
 ADOPTED = [("main", 1, "adopted"), ("off/old", 1, "adopted"), ("on/site", 1, "adopted")]
@@ -51,7 +51,48 @@ def test_the_old_content_is_kept_and_replaced():
             assert content(m.dest) == NEW and not (m.dest / "on/site").is_symlink() and (m.dest / "main").stat().st_mode & 0o777 == 0o640
             assert kept(m) == ADOPTED and has_old_content(m) and b"\tadopted\t640\t" in printed(m) and b"\tadopted\tlink\t" in printed(m)
             (m.dest / "later").write_text("theirs")
-            m.fails(1, "--adopt applies only to the first pull", "--adopt", *way)
+            m.pull("--adopt", *way)
+            assert content(m.dest) == {**NEW, "later": b"theirs"}
+
+
+def test_a_failed_adoption_claims_nothing():
+    fails_bake = "--bake", "0", "--health", "! grep -q new dest/main"
+    for failing in ("--check", "false"), fails_bake, (*fails_bake, *RELOAD, "--in-place"):
+        with Machine() as m:
+            prepare(m)
+            before = content(m.dest)
+            m.pull("--adopt", *failing, status=6)
+            assert content(m.dest) == before and os.readlink(m.dest / "on/site") == "../main"
+            m.fails(1, "add --adopt")
+            m.store({"job": "1"}, "/cron")
+            m.ctl("pull", "--shared", "/cron", "dest")
+            assert content(m.dest) == {**before, "job": b"1"}
+
+
+def test_a_watching_pull_adopts_the_fix_of_a_refused_adoption():
+    with Machine() as m:
+        prepare(m)
+        before = content(m.dest)
+        with m.watch("--adopt", "--bake", "0", "--health", "! grep -q new dest/main", *REPORT):
+            wait_for(lambda: "refuses" in m.report().get("error", ""), "the adoption is not refused")
+            assert content(m.dest) == before and (m.dest / "on/site").is_symlink() and "edited" not in m.report()
+            m.reports(m.store({"main": "fixed"}))
+            assert content(m.dest) == {**NEW, "main": b"fixed"}
+
+
+def test_what_an_adoption_leaves():
+    with Machine() as m:
+        prepare(m)
+        for name in ".git/objects", "conf.d", "cache/tmp":
+            (m.dest / name).mkdir(parents=True)
+        (m.dest / ".git/HEAD").write_text("main")
+        m.ctl("pull", "/web/main", "dest/other")
+        (m.home / "unit.yaml").write_text("key: /web\ndest: dest\nheartbeat: 60\n")
+        m.ctl("pull", "--config-file", "unit.yaml", "--adopt")
+        left = content(m.dest)
+        assert left.pop(".other.copse")
+        assert left == {**NEW, ".git": {"HEAD": b"main", "objects": {}}, "conf.d": {}, "cache": {"tmp": {}}, "other": b"new"}
+        assert (m.dest / "on/site").stat().st_mode & 0o777 == 0o640, "a link gets the mode of its target"
 
 
 def test_all_obstacles_are_listed_at_once():
@@ -63,11 +104,8 @@ def test_all_obstacles_are_listed_at_once():
         for options in (), ("--dry-run", "--diff"), ("--health", "true", "--bake", "0"):
             said = m.pull(*options, status=1).stderr
             assert "in the way:\n  a pipe\n  link\n  main\n  off\n  on\n" in said and "add --adopt" in said
-            said = m.pull("--adopt", *options, status=1).stderr
-            assert "in the way:\n  a pipe\n  on/pipe\n" in said and "--adopt cannot copy" in said
         assert kept(m) == []
-        assert "once without --health" in m.pull("--adopt", "--exclude", "*pipe", "--health", "true", status=1).stderr
-        m.pull("--adopt", "--exclude", "*pipe")
+        assert 'left in place: "a pipe", "on/pipe"' in m.pull("--adopt", "--health", "true", "--bake", "0").stderr
         assert sorted(os.listdir(m.dest)) == ["a pipe", "main", "on"]
 
 

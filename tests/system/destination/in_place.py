@@ -28,7 +28,8 @@ def test_directory_stays():
             m.fails(6, "command exited with status 3", "--in-place", "--check", "grep 7 dest/new/a && exit 3")
             done = m.pull("--in-place", "--mode", "640", "--reload", "cp -r dest loaded")
             assert opened.read() == b"2", "a file is renamed, not overwritten"
-        assert content(m.dest) == content(m.home / "loaded") == SECOND and done.stderr == ""
+        assert content(m.dest) == content(m.home / "loaded") == SECOND
+        assert done.stderr == "dest: mode 755 -> 750\ndest/changed: mode 644 -> 640\ndest/same: mode 644 -> 640\n"
         assert m.dest.stat().st_ino == inode and [(m.dest / name).stat().st_mode & 0o777 for name in ("", "same")] == [0o750, 0o640]
 
 
@@ -38,20 +39,20 @@ def test_undoing_keeps_the_files_of_others():
         m.pull()
         m.replace(SECOND)
         check = "echo >dest/new/mine; mkdir -p dest/log/empty; echo >dest/log/last; ln -s same dest/link; false"
-        assert "/.dest.copse/others\n" in m.pull("--in-place", "--check", check, status=6).stderr
-        assert content(m.dest) == FIRST
-        assert content(m.home / ".dest.copse/others") == {"new": {"mine": b"\n"}, "log": {"empty": {}, "last": b"\n"}, "link": None}
+        theirs = {"log": {"empty": {}, "last": b"\n"}, "link": b"1"}
+        m.pull("--in-place", "--check", check, status=6)
+        assert content(m.dest) == {**FIRST, **theirs, "new": {"mine": b"\n"}}
         m.pull("--in-place")
-        assert content(m.dest) == SECOND
+        assert content(m.dest) == {**SECOND, **theirs, "new": {**SECOND["new"], "mine": b"\n"}}
 
 
-def test_undoing_moves_no_excluded_file():
+def test_the_files_of_a_failed_first_check_do_not_keep_the_fix_out():
     """The first change creates the directory, and the second finds it."""
     with Machine() as m:
         m.store({"a": "1"})
         for _ in range(2):
             m.pull("--exclude", "*.ocsp", "--check", "mkdir -p dest/d; touch dest/d/a.ocsp dest/d/log; false", status=6)
-            assert content(m.dest) == {"d": {"a.ocsp": b""}} and content(m.home / ".dest.copse/others") == {"d": {"log": b""}}
+            assert content(m.dest) == {"d": {"a.ocsp": b"", "log": b""}}
         m.pull("--exclude", "*.ocsp")
 
 

@@ -83,6 +83,21 @@ def test_the_first_and_the_last_three_copies_stay():
         assert b"has no state of pull" in printed(m, status=1)
 
 
+def test_an_old_copy_goes_only_once_the_new_one_is_safe():
+    with Machine() as m:
+        m.store({"a": "1"})
+        m.pull()
+        for n in range(1, 5):
+            (m.dest / "a").write_text("edit %d" % n)
+            m.pull()
+        (m.dest / "a").write_text("edit 5" * 10000)
+        words = ["sh", "-c", 'trap "" XFSZ; ulimit -f 8; exec "$@"', "sh", *m.ctl_words("pull", "/web", "dest")]
+        done = subprocess.run(words, cwd=m.home, env=environment(), capture_output=True, text=True, check=False)
+        assert "if no copy can be kept" in done.stderr and [number for _, number, _ in kept(m)] == [1, 2, 3, 4]
+        m.pull()
+        assert [number for _, number, _ in kept(m)] == [1, 3, 4, 5]
+
+
 def test_each_of_several_files_has_its_own_copies():
     with Machine() as m:
         m.store({"a": "1", "b": "1", "c": "1"})

@@ -86,7 +86,7 @@ def test_a_rollback_takes_the_x_of_a_single_file_away():
         m.ctl("set", "--mode", "755", "/web", "value")
         assert pulled(m) == "755"
         m.ctl("rollback", "/web")
-        assert "would change" in m.pull("--dry-run", "--diff").stdout
+        assert m.pull("--dry-run", "--diff").stdout == "dest: mode 755 -> 644\n"
         assert pulled(m, "--mode", "750") == "750" and pulled(m) == "640"
 
 

@@ -99,6 +99,39 @@ def test_every_reload_sees_one_pushed_tree(library):
             assert lines == lines_of(lines[0].partition(":")[2]), lines
 
 
+def test_edits_and_added_files_survive_each_step(library):
+    """After the kill, the keys stay or are reverted. A file that the killed pull has removed is no edit."""
+    one = {"a": "1", "edited": "1", "deleted": "1", "leaves": "1", "d": {"b": "1"}}
+    two = {**one, "a": "2", "leaves": {"c": "2"}}
+    by_hand = {"edited": b"by hand", "a.dpkg-dist": b"theirs", "conf.d": {}, "d": {"b": b"1", ".b.swp": b"theirs"}}
+    expected = {"/web/one": {"a": b"1", "leaves": b"1", **by_hand}, "/web/two": {"a": b"2", "leaves": {"c": b"2"}, **by_hand}}
+
+    def is_killed(m, home, key, options, step=0):
+        env = environment(LD_PRELOAD=library, STEP=str(step), STEP_ERRNO="0")
+        env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        with Background(m.ctl_words("pull", "--watch", *options, key, "dest"), cwd=home, env=env) as pull:
+            wait_for(lambda: pull.poll() is not None or "changed by hand" in pull.text(), "the round does not end")
+            assert pull.returncode in (None, -signal.SIGKILL), pull.text()
+            return pull.returncode is not None
+
+    for options in (), ("--in-place", "--check", "true"):
+        with Machine() as m:
+            m.store({"one": one, "two": two})
+            m.ctl("pull", "/web/one", "dest")
+            (m.dest / "deleted").unlink()
+            (m.dest / "conf.d").mkdir()
+            for name, text in ("edited", "by hand"), ("a.dpkg-dist", "theirs"), ("d/.b.swp", "theirs"):
+                (m.dest / name).write_text(text)
+            for step in itertools.count(1):
+                home = shutil.copytree(m.home, m.home.with_name("step %d" % step))
+                if not is_killed(m, home, "/web/two", options, step):
+                    break
+                assert content(home / "dest/edited") == b"by hand" and content(home / "dest/a.dpkg-dist") == b"theirs", step
+                key = "/web/two" if step % 3 == 0 else "/web/one"
+                assert not is_killed(m, home, key, options) and content(home / "dest") == expected[key], (options, step)
+            assert step > 20 and content(home / "dest") == expected["/web/two"]
+
+
 def test_state_and_excluded_files_survive_each_step(library):
     """The pull moves its state, delivers content that the check refuses, and undoes that."""
     good = {"a": b"good", "d": {"b": b"1", "b.ocsp": b"theirs"}}

@@ -21,11 +21,26 @@ def test_it_takes_the_settings_of_a_watching_pull():
     with Machine() as m:
         m.store({"a": "1\n"})
         (m.home / "unit.yaml").write_text("key: /web\ndest: dest\ninterval: 1\nheartbeat: 60\n")
-        m.fails(1, "--interval needs --watch", "--config-file", "unit.yaml")
+        m.fails(1, "--interval needs --watch", "--interval", "1")
         with m.watch("--config-file", "unit.yaml") as pull:
             pull.says("index")
             (m.dest / "a").write_text("by hand\n")
             assert m.ctl("pull", "--config-file", "unit.yaml", *DRY).stdout.endswith("-by hand\n+1\n")
+
+
+def test_it_shows_the_text_of_a_closed_file_only_if_asked():
+    with Machine() as m:
+        m.store({"open": "1\n", "closes": "old secret\n", "gone": "old secret\n"})
+        m.pull()
+        (m.dest / "gone").chmod(0o640)
+        m.replace({"open": "2\n"})
+        for name in "closes", "new":
+            m.put("/web/" + name, "secret&mode=600")
+        shown = preview(m)
+        assert "secret" not in shown and "+2\n" in shown and shown.count("--show-closed") == 3
+        assert "+2" not in preview(m, "--mode", "open=600") and preview(m, "--show-closed").count("secret") == 4
+        assert "secret" not in m.ctl("pull", *DRY, "/web/new", "file").stdout
+        m.fails(1, "--show-closed needs --dry-run", "--show-closed")
 
 
 def test_it_shows_new_edited_and_deleted_files():
@@ -34,7 +49,7 @@ def test_it_shows_new_edited_and_deleted_files():
         assert preview(m).startswith("--- /dev/null\n+++ a\n@@ -0,0 +1 @@\n+1\n")
         m.pull()
         assert preview(m) == ""
-        assert preview(m, "--mode", "400") == "dest: would change, but not in the content of a file\n"
+        assert preview(m, "--mode", "400") == "dest: mode 755 -> 500\n" + "".join("dest/%s: mode 644 -> 400\n" % name for name in "abc")
         (m.dest / "a").write_text("by hand\n")
         m.replace({"a": "1\n", "b": "2\n"})
         assert preview(m) == "--- a\n+++ a\n@@ -1 +1 @@\n-by hand\n+1\n--- c\n+++ /dev/null\n@@ -1 +0,0 @@\n-3\n"

@@ -95,18 +95,23 @@ def test_retired_backend_does_not_block_the_way_back():
                 serves(200, "new")
 
 
-def test_edit_during_the_bake_is_no_part_of_the_way_back():
+def test_edit_during_the_bake_returns_as_an_edit_and_not_as_the_way_back():
     with Service() as m:
         m.store("good,")
         (m.home / "sick").touch()
-        with m.watch(*SERVICE, *SHORT, *REPORT):
+        with m.watch(*SERVICE, *SHORT, *REPORT) as pull:
             m.becomes("baking")
             m.dest.write_text("edited,")
             (m.home / "sick").unlink()
             wait_for(lambda: m.report()["index"], "the bake does not pass")
             m.store("bad,")
-            m.becomes("failed", REFUSED)
-            assert m.loads() == "good,bad,good,bad,good,"
+            assert "SIGHUP" not in m.becomes("failed", REFUSED)["error"]
+            assert m.loads() == "good,bad,edited,bad,edited,"
+            m.store("good,")
+            m.becomes("edited")
+            pull.send_signal(signal.SIGHUP)
+            m.becomes("current")
+            assert m.dest.read_text() == "good,"
 
 
 def test_going_back_restores_modes_and_owners():

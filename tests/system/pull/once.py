@@ -195,12 +195,12 @@ def test_destinations_that_are_refused():
         m.replace({"d": {"b": "2"}})
         m.pull()
         (m.dest / "d/a").write_text("mine now")
-        m.fails(1, '"d/a": was not written by pull')
+        m.pull()
+        assert content(m.dest) == {"d": {"a": b"mine now", "b": b"2"}}
         (m.dest / "d").rename(m.home / "moved")
         (m.dest / "d").symlink_to(outside)
-        m.fails(1, '"d": is a symbolic link')
-        (m.dest / "d").unlink()
-        assert '"late"' in m.pull("--check", ": {}; touch dest/late", status=1).stderr
+        m.pull("--check", ": {}; touch dest/late")
+        assert content(m.dest) == {"d": {"b": b"2"}, "late": b""} and not (m.dest / "d").is_symlink()
         (m.home / ".dest.copse/marks").write_text("?")
         m.fails(1, "is damaged")
         (m.home / ".dest.copse").chmod(0o777)

@@ -2,6 +2,7 @@
 #include "client/program/prober.h"
 #include "client/program/shell.h"
 #include "deliver/destination/delivery.h"
+#include "deliver/destination/edits.h"
 #include "deliver/files/files_survey.h"
 #include "rig.h"
 
@@ -163,13 +164,15 @@ TEST(edits_are_found)
     static const struct {
         const char *command;
         enum delivery_state state;
+        bool lasts;
     } cases[] = {
-        {"touch now/dest/d/a; chmod 600 now/dest/d.b", DELIVERY_INTACT},
-        {"printf 2 >two; mv two now/dest/d/a", DELIVERY_EDITED},
-        {"chmod 666 now/dest/d/a", DELIVERY_EDITED},
-        {"rm now/dest/d.b", DELIVERY_EDITED},
-        {"rm -r now/dest", DELIVERY_MISSING},
-        {"ln -sfn r2 now", DELIVERY_MISSING},
+        {"touch now/dest/d/a; chmod 600 now/dest/d.b", DELIVERY_INTACT, true},
+        {"printf 2 >two; mv two now/dest/d/a", DELIVERY_EDITED, true},
+        {"chmod 666 now/dest/d/a", DELIVERY_EDITED, false},
+        {"chmod 666 now/dest/d.b", DELIVERY_EDITED, true},
+        {"rm now/dest/d.b", DELIVERY_EDITED, true},
+        {"rm -r now/dest", DELIVERY_MISSING, false},
+        {"ln -sfn r2 now", DELIVERY_MISSING, false},
     };
     const struct delivery_settings settings = {
         .dest = "now/dest",
@@ -183,7 +186,9 @@ TEST(edits_are_found)
         ck_assert_int_eq(delivery_inspect(&d), DELIVERY_INTACT);
         sh(cases[i].command);
         ck_assert_msg(delivery_inspect(&d) == cases[i].state, "%s", cases[i].command);
-        ck_assert(would_change(&d, tree) == (cases[i].state != DELIVERY_INTACT));
+        ck_assert(would_change(&d, tree) == !cases[i].lasts);
+        if (cases[i].lasts)
+            ck_assert_int_eq(edits_release(&d.destination, &e), 0);
     }
     delivery_close(&d);
 }
@@ -207,7 +212,7 @@ TEST(what_was_read_is_a_way_back)
     ck_assert_int_eq(deliver(&d, before->items[0].content), EXIT_FINE);
     ck_assert(!delivery_must_reload(&d) && !would_change(&d, tree) && would_change(&d, NULL));
     sh("touch dest/mine");
-    ck_assert_int_eq(deliver(&d, NULL), EXIT_ARGUMENTS);
+    ck_assert_int_eq(deliver(&d, NULL), EXIT_FINE);
     sh("rm dest/mine");
     ck_assert_int_eq(deliver(&d, NULL), EXIT_FINE);
     ck_assert(!delivery_must_reload(&d) && delivery_inspect(&d) == DELIVERY_INTACT);

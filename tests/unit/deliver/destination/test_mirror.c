@@ -85,9 +85,6 @@ TEST(a_lookalike_does_not_count_as_written)
 
 TEST(a_directory_becomes_ours_only_when_we_write_it)
 {
-    pull_has_written("own/a");
-    ck_assert_ptr_null(json_object_get(spared.written, "own"));
-    spared.is_shared = true;
     pull_has_written("dir/a");
     ck_assert(json_is_false(json_object_get(spared.written, "dir")));
     pull_has_written("dir"); /* others have removed it, and pull makes it again */
@@ -123,23 +120,6 @@ TEST(a_shared_undo_shares_directories_and_replaces_nothing_of_others)
     has("dest", "'dir dir/a file was-dir was-dir/b'");
 }
 
-TEST(only_the_files_of_others_are_taken_out)
-{
-    sh("mkdir -p aside/known aside/own-dir dest; cd dest; "
-       "mkdir own-dir new mixed spared around known; "
-       "touch own theirs .copse-draft new/a mixed/a mixed/.nfs01 around/a known/a");
-    spared.exclude = (struct exclude){(const char *[]){"spared/*"}, 1};
-    pull_has_written("own own-dir around/a known/a");
-    mirror_take_others(&spared, at("dest"), at("aside"));
-    has("dest", "'.copse-draft around around/a known known/a mixed mixed/.nfs01 own own-dir "
-                "spared'");
-    has("aside", "'known mixed mixed/a new new/a own-dir theirs'");
-
-    sh("mkdir only; touch only/theirs");
-    mirror_take_others(&spared, at("only"), at("aside"));
-    sh("rmdir only");
-}
-
 TEST(only_an_equal_file_is_set_aside_once)
 {
     bool has_others;
@@ -147,7 +127,8 @@ TEST(only_an_equal_file_is_set_aside_once)
     sh("mkdir -p tree/dir aside/file; touch tree/own tree/file aside/dir tree/same aside/same; "
        "echo 1 >tree/text; echo 2 >aside/text");
     pull_has_written("own");
-    ck_assert_int_eq(mirror_set_aside(spared.written, at("tree"), at("aside"), &has_others, &e), 0);
+    ck_assert_int_eq(
+        mirror_set_aside(spared.written, at("tree"), NULL, at("aside"), &has_others, &e), 0);
     ck_assert(has_others);
     has("aside", "'dir dir.'*' file file.'*' same text text.'*");
     sh("test ! -e tree");
@@ -162,9 +143,9 @@ TEST(our_file_is_set_aside_only_if_we_may_not_remove_it, .times = 3)
     sh("mkdir tree aside; touch tree/own tree/stuck");
     pull_has_written("own stuck");
     stuck_errno = errnos[_i];
-    ck_assert_int_eq(mirror_set_aside(spared.written, at("tree"), at("aside"), &has_others, &e) ==
-                         0,
-                     is_forbidden);
+    ck_assert_int_eq(
+        mirror_set_aside(spared.written, at("tree"), NULL, at("aside"), &has_others, &e) == 0,
+        is_forbidden);
     ck_assert_int_eq(has_others, is_forbidden);
     has("aside", is_forbidden ? "stuck" : "''");
 }

@@ -1,5 +1,6 @@
 /* Which modes are saved for files that may have to return. */
 #include "deliver/destination/way_back.h"
+#include "deliver/destination/written_names.h"
 #include "rig.h"
 
 #include <errno.h>
@@ -40,6 +41,8 @@ static void setup(void)
     enter_home();
     sh("mkdir -m 700 dest dest/dir; touch dest/key; chmod 600 dest/key");
     ck_assert_int_eq(destination_open(&d, &settings, &e), 0);
+    ck_assert_int_eq(written_names_add(&d.spared, SPAN("dir"), &e), 0);
+    ck_assert_int_eq(written_names_add(&d.spared, SPAN("key"), &e), 0);
 }
 
 static void teardown(void)

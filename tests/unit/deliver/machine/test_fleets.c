@@ -1,4 +1,5 @@
-/* Simulated fleets under pushes, trials, kills, boots, pauses and outages.
+/* Simulated fleets under pushes, trials, kills, boots, pauses and outages. In a third of them,
+ * people also edit files and add some.
  *
  * FLEET_SEEDS=N runs up to that seed, and FLEET_FIRST=N from that one.
  * FLEET_SEED=N runs one, and prints each step. */
@@ -25,8 +26,10 @@ static int make_change(struct world *w, enum flaw flaw)
 {
     int change = world_make_change(w, flaw);
 
-    if (flaw == FLAW_NONE && w->tree != 0 && world_below(w, 5) == 0) /* only a comment changes */
+    if (flaw == FLAW_NONE && w->tree != 0 && world_below(w, 5) == 0) { /* only a comment changes */
         w->changes[change].text = w->changes[w->tree].text;
+        w->changes[change].side = w->changes[w->tree].side;
+    }
     return change;
 }
 
@@ -58,6 +61,7 @@ static void set_up(struct world *w)
 
     w->hosts_count = 2 + (unsigned)world_below(w, HOSTS_MAX - 1);
     w->has_only_changes = has_lock && world_below(w, 2) == 0;
+    w->has_edits = w->seed % 3 == 1;
     w->live = has_live ? ++w->index : 0;
     for (unsigned i = 0; i < w->hosts_count; i++) {
         struct host *h = &w->hosts[i];
@@ -105,9 +109,11 @@ static void disturb_host(struct world *w, struct host *h)
         break;
     case 4:
         h->files = (struct files){.text = EDITED};
+        host_lose_edit(h);
         break;
     case 5:
         h->files = (struct files){0};
+        host_lose_edit(h);
         break;
     case 6:
         h->service.blips = 1;
@@ -127,6 +133,7 @@ static void disturb_host(struct world *w, struct host *h)
     case 10:
         h->way_back.exists = h->candidate.exists = false;
         h->saved = (struct saved_state){0};
+        host_lose_edit(h);
         h->may_refuse_good = h->has_lost_state = true;
         h->ledger.excuses++;
         break;
@@ -170,8 +177,18 @@ static void restart_pull(struct world *w, struct host *h)
     h->dead_until_ms = w->now_ms + world_below(w, 2000);
 }
 
+static void work_by_hand(struct world *w, struct host *h)
+{
+    if (world_below(w, 3) == 0)
+        h->has_added = !h->has_added;
+    else
+        host_edit(w, h);
+}
+
 static void disturb(struct world *w)
 {
+    if (w->has_edits && world_below(w, 30) == 0)
+        work_by_hand(w, &w->hosts[world_below(w, w->hosts_count)]);
     if (w->must_stay_up && world_below(w, 100) == 0)
         restart_pull(w, &w->hosts[world_below(w, w->hosts_count)]);
     if (world_fault(w, 60))
@@ -236,6 +253,7 @@ static bool has_fix(const struct world *w, const struct host *h)
 {
     return is_cut_off(w, h) ||
            (world_has_tree(w, h) && world_seems_current(w, h) && host_is_healthy(w, h) &&
+            (h->parsed.state == REPORT_EDITED) == (h->edit != 0 || h->has_added) &&
             h->machine.restart_lock.state == RESTART_LOCK_IDLE);
 }
 

@@ -36,6 +36,7 @@ enum flaw {
 /* A state of the inputs that are not live. Its position is its version; 0 is none. */
 struct change {
     int text; /* the change that first rendered to these files */
+    int side; /* the last change of a second file, which people edit by hand; never 0 */
     enum flaw flaw;
     bool is_written;
     unsigned reached, baked; /* a bit for each host that has had its files; for a whole bake */
@@ -77,6 +78,8 @@ struct ledger {
     unsigned loads, excuses; /* of that version; events that may cost one more load each */
     uint64_t false_ms;       /* for how long it has been `current` without being so */
     uint64_t sick_ms;        /* for how long it has been `current` while CMD would fail */
+    uint64_t hidden_ms;      /* for how long it has been `current` with an edit or an added file */
+    int owed_edit;           /* an edit that must be in place whenever its key is; or 0 */
     uint64_t stale_ms;       /* for how long it has run on a trial that is over */
     uint64_t down_ms;        /* in all */
     unsigned runs, checks, reloads;
@@ -100,6 +103,9 @@ struct host {
     struct saved_state saved;
     uint64_t kept_live, index;
     bool is_reload_due;
+    int edit, saved_edit; /* of the second file: the `side` that it was made on; or 0 */
+    bool is_released;     /* SIGHUP has come since that edit */
+    bool has_added;       /* a file that pull has not written */
 
     /* The process. */
     bool is_running;
@@ -121,7 +127,7 @@ struct host {
 
 struct world {
     uint64_t seed, random, now_ms;
-    bool has_faults;
+    bool has_faults, has_edits;
     FILE *trace;
 
     struct change changes[CHANGES_MAX];
@@ -196,6 +202,11 @@ static inline enum flaw world_flaw(const struct world *w, struct files files)
     return files.text > 0 ? w->changes[files.text].flaw : FLAW_NONE;
 }
 
+static inline int world_side(const struct world *w, struct files files)
+{
+    return files.text > 0 ? w->changes[files.text].side : 0;
+}
+
 /* Whether only the health check can show it. */
 static inline bool flaw_needs_health(enum flaw flaw)
 {
@@ -213,12 +224,13 @@ static inline int world_make_change(struct world *w, enum flaw flaw)
 
     WORLD_ASSERT(w, change < CHANGES_MAX);
     w->changes[change] = (struct change){.text = change, .flaw = flaw};
+    w->changes[change].side = w->tree == 0 || change % 2 == 0 ? change : w->changes[w->tree].side;
     return change;
 }
 
 /* Advances the time by one tick, and checks the invariants. */
 void world_tick(struct world *w);
-/* As rollout judges. */
+/* As rollout --change judges, so also beside an edit of the second file, or an added one. */
 bool world_seems_current(const struct world *w, const struct host *h);
 bool world_has_tree(const struct world *w, const struct host *h);
 /* Checks the action that the machine has just returned. */
@@ -231,6 +243,10 @@ bool host_serves(const struct world *w, const struct host *h);
 bool host_is_healthy(const struct world *w, const struct host *h);
 /* Switches it off for `off_ms`. At boot, its service waits until pull is ready. */
 void host_reboot(struct world *w, struct host *h, uint64_t off_ms);
+/* Somebody edits the second file by hand. */
+void host_edit(struct world *w, struct host *h);
+/* The edit is gone for a reason that is not the fault of pull. */
+void host_lose_edit(struct host *h);
 void host_tick(struct world *w, struct host *h);
 void host_signal(struct world *w, struct host *h, bool stops);
 void host_kill(struct world *w, struct host *h);

@@ -3,7 +3,7 @@
 
 #define STEPS_MAX 100 /* without waiting */
 
-static const struct err broken = {.text = "it failed"};
+static const struct err broken = {.text = "it failed"}, side_edit = {.text = "by hand"};
 
 void host_kill(struct world *w, struct host *h)
 {
@@ -98,6 +98,38 @@ static enum machine_outcome reload(struct world *w, struct host *h)
     return OUTCOME_SAME;
 }
 
+/* ---- edits by hand ---- */
+
+void host_edit(struct world *w, struct host *h)
+{
+    if (h->edit != 0 || world_side(w, h->files) == 0)
+        return;
+    h->edit = world_side(w, h->files);
+    h->is_released = false;
+    /* An edit of a version that may still fail has no promise, and replaces any earlier one. */
+    h->ledger.owed_edit = h->is_running && machine_is_settled(&h->machine) ? h->edit : 0;
+}
+
+void host_lose_edit(struct host *h)
+{
+    h->edit = h->saved_edit = h->ledger.owed_edit = 0;
+}
+
+static bool ends_edit(const struct world *w, const struct host *h)
+{
+    return h->edit != 0 && (h->is_released || h->edit != world_side(w, h->rendered));
+}
+
+static void put_edit_back(const struct world *w, struct host *h)
+{
+    if (!machine_restores_edits(&h->machine) || h->edit != 0 || h->saved_edit == 0 ||
+        h->saved_edit != world_side(w, h->rendered))
+        return;
+    h->edit = h->saved_edit;
+    h->is_released = false;
+    h->is_reload_due = true;
+}
+
 /* ---- actions ---- */
 
 static enum machine_outcome render(struct world *w, struct host *h, bool *is_proven)
@@ -123,7 +155,7 @@ static enum machine_outcome render(struct world *w, struct host *h, bool *is_pro
         return OUTCOME_FAILED;
     *is_proven = machine_needs_proof(m) && h->way_back.files.text == h->rendered.text &&
                  h->way_back.files.local == h->local;
-    return machine_needs_comparison(m) && !h->is_reload_due &&
+    return machine_needs_comparison(m) && !h->is_reload_due && !ends_edit(w, h) &&
                    files_are_equal(h->rendered, h->files)
                ? OUTCOME_SAME
                : OUTCOME_CHANGED;
@@ -147,7 +179,8 @@ static enum machine_outcome deliver(struct world *w, struct host *h)
     if (h->machine.round.change == CHANGE_BACK && h->delivered.text != 0 &&
         !files_are_equal(h->delivered, h->files))
         h->is_reload_due = true;
-    if (files_are_equal(h->rendered, h->files))
+    put_edit_back(w, h);
+    if (files_are_equal(h->rendered, h->files) && !ends_edit(w, h))
         return h->is_reload_due ? OUTCOME_CHANGED : OUTCOME_SAME;
     if (w->now_ms < h->busy_until_ms && !machine_is_ready(&h->machine))
         return OUTCOME_BUSY;
@@ -161,6 +194,7 @@ static enum machine_outcome deliver(struct world *w, struct host *h)
         WORLD_ASSERT(w, h->parsed.trial.id == h->machine.newest.trial_id);
     }
     change->reached |= world_bit(w, h);
+    h->edit = ends_edit(w, h) ? 0 : h->edit;
     h->files = h->rendered;
     h->is_reload_due = true;
     return OUTCOME_CHANGED;
@@ -180,6 +214,8 @@ static void write_state(struct host *h, enum machine_action action)
     const struct machine *m = &h->machine;
     const struct record rendering = {true, m->saved.version, h->rendered};
 
+    if (action == ACTION_SAVE && m->saved.standing != STANDING_BAKING)
+        h->saved_edit = h->is_released ? 0 : h->edit;
     if (action == ACTION_SAVE && m->round.saves != WAY_BACK_NONE) {
         h->way_back = (struct record){true, 0, h->files};
     } else if (action == ACTION_RECORD && m->saved.standing != STANDING_PROVEN) {
@@ -230,6 +266,13 @@ static struct machine_event perform(struct world *w, struct host *h, enum machin
         event.outcome = OUTCOME_UNABLE;
     else
         write_state(h, action);
+    event.has_edits = action == ACTION_DELIVER && h->edit != 0;
+    event.added = h->has_added ? "a.dpkg-dist" : NULL;
+    if (action == ACTION_INSPECT && event.outcome == OUTCOME_SAME && h->delivered.text != 0 &&
+        h->edit != 0) {
+        event.outcome = OUTCOME_CHANGED;
+        event.why = &side_edit;
+    }
     return event;
 }
 
@@ -243,6 +286,8 @@ static void make_report(struct host *h)
     struct err error;
 
     h->index = m->index;
+    if (machine_is_settled(m))
+        h->saved_edit = 0;
     if (!machine_report(m, &report, &error))
         return;
     report.key = "/web";
@@ -280,10 +325,10 @@ static void step(struct world *w, struct host *h, struct machine_event event)
             fprintf(w->trace,
                     "%" PRIu64 " host %td: event %d outcome %d -> action %d choice %d; standing %d "
                     "version %" PRIu64 " newest %" PRIu64
-                    " verdict %d step %d files %d gate %d%s\n",
+                    " verdict %d step %d files %d edit %d gate %d%s\n",
                     w->now_ms, h - w->hosts, event.kind, event.outcome, action, m->round.choice,
                     m->saved.standing, m->saved.version, m->newest.version,
-                    m->saved.suspect.verdict, m->saved.trial.step, h->files.text,
+                    m->saved.suspect.verdict, m->saved.trial.step, h->files.text, h->edit,
                     m->restart_lock.state, m->restart_lock.is_held ? " held" : "");
         bool waits = action == ACTION_WAIT || action == ACTION_END;
 
@@ -430,6 +475,8 @@ void host_signal(struct world *w, struct host *h, bool stops)
         return;
     h->must_read = true;
     h->ledger.excuses += 2;
+    h->is_released = h->is_released || !stops;
+    h->ledger.owed_edit = stops ? h->ledger.owed_edit : 0;
     step(w, h, (struct machine_event){.kind = stops ? EVENT_STOP : EVENT_HANGUP});
     if (!stops || !h->is_running)
         return;

@@ -6,8 +6,9 @@
 bool world_seems_current(const struct world *w, const struct host *h)
 {
     const struct report *r = &h->parsed;
+    bool is_beside_edit = r->state == REPORT_EDITED && strstr(r->error, "it failed") == NULL;
 
-    return h->stored.len > 0 && r->state == REPORT_CURRENT &&
+    return h->stored.len > 0 && (r->state == REPORT_CURRENT || is_beside_edit) &&
            !report_is_gone(r, world_ttl_s(w, h)) && r->inputs[0].stamp == (uint32_t)w->tree &&
            (r->inputs_count == 1 || r->inputs[1].stamp == w->live);
 }
@@ -66,6 +67,20 @@ static void check_proof(struct world *w, struct host *h)
     h->ledger.proven_text = text;
 }
 
+/* An edit outlasts all but a change of its own key that the machine keeps. */
+static void check_edit(struct world *w, struct host *h)
+{
+    enum machine_standing standing = h->machine.saved.standing;
+
+    if (h->ledger.owed_edit == 0 ||
+        (standing != STANDING_PROVEN && standing != STANDING_UNOBSERVED))
+        return;
+    if (world_side(w, h->files) != h->ledger.owed_edit)
+        h->ledger.owed_edit = 0;
+    else if (machine_takes_read(&h->machine))
+        WORLD_ASSERT(w, h->edit == h->ledger.owed_edit);
+}
+
 void world_check_step(struct world *w, struct host *h)
 {
     const struct machine *m = &h->machine;
@@ -74,6 +89,7 @@ void world_check_step(struct world *w, struct host *h)
         h->ledger.has_tried_proven =
             m->round.choice == CHOICE_PROVEN ||
             (m->round.choice == CHOICE_SAVED && h->ledger.has_tried_proven);
+    check_edit(w, h);
     if (m->action == ACTION_DELIVER)
         check_delivery(w, h);
     if (m->action == ACTION_PROVE)
@@ -139,6 +155,10 @@ static void check_host(struct world *w, struct host *h)
                            : 0;
     /* A pull may die after a late heartbeat, before it has seen an edit. */
     WORLD_ASSERT(w, ledger->false_ms <= gone_ms + (is_alive ? 0 : h->rules.heartbeat_ms));
+    bool hides = is_current && h->parsed.state == REPORT_CURRENT && (h->edit != 0 || h->has_added);
+
+    ledger->hidden_ms = hides && is_alive ? ledger->hidden_ms + TICK_MS : 0;
+    WORLD_ASSERT(w, ledger->hidden_ms <= gone_ms);
     ledger->sick_ms = is_current && h->rules.has_health && !host_is_healthy(w, h) && is_alive
                           ? ledger->sick_ms + TICK_MS
                           : 0;

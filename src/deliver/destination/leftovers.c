@@ -1,0 +1,87 @@
+/* The files that failing checks leave: see leftovers.h. */
+#include "deliver/destination/leftovers.h"
+
+#include "deliver/destination/copies.h"
+
+#define REJECTED  "rejected"
+#define WAS_EMPTY "was-empty"
+
+struct record {
+    uint64_t hash; /* of the content */
+    uint64_t count;
+};
+
+/* A record that cannot be read is empty. An earlier release wrote only the hash, once the limit was
+ * exceeded. */
+static struct record read_record(const struct destination *d)
+{
+    SCOPED(buf) bytes = {0};
+    struct record record = {0};
+
+    if (state_file_read(destination_state(d), REJECTED, &bytes, NULL) != 0)
+        return record;
+
+    struct reader r = {.rest = buf_as_span(&bytes)};
+
+    record.hash = state_file_take_number(&r, UINT64_MAX);
+    record.count = r.rest.len > 0 ? state_file_take_number(&r, UINT32_MAX) : LEFTOVERS_MAX + 1;
+    return record;
+}
+
+size_t leftovers_count(const struct destination *d)
+{
+    size_t count = copies_count_moved(destination_state(d));
+    struct file_walk w;
+
+    file_walk_begin(&w, d->parent, d->name.ptr);
+    while (file_walk_next(&w)) {
+        if (w.depth == 0 || json_object_get(d->spared.written, w.path.ptr) != NULL)
+            continue;
+        if (spared_is_expected(&d->spared, w.path.ptr))
+            w.descends = false;
+        else
+            count++;
+    }
+    (void)!file_walk_end(&w, 0, NULL);
+    return count;
+}
+
+int leftovers_note(const struct destination *d, const struct tree_node *content,
+                   size_t count_before, struct err *e)
+{
+    size_t count = leftovers_count(d);
+
+    if (count <= count_before)
+        return 0;
+
+    const struct record before = read_record(d);
+    const uint64_t hash = content_hash(content);
+    SCOPED(buf) bytes = {0};
+
+    state_file_add_number(&bytes, hash);
+    state_file_add_number(&bytes, count - count_before + (hash == before.hash ? before.count : 0));
+    if (destination_is_first(d) && !d->may_adopt && !d->spared.is_shared &&
+        state_file_update(destination_state(d), WAS_EMPTY, SPAN("yes"), e) != 0)
+        return e->code;
+    return state_file_write(destination_state(d), REJECTED, buf_as_span(&bytes), e);
+}
+
+int leftovers_check(const struct destination *d, const struct tree_node *content, struct err *e)
+{
+    const struct record record = read_record(d);
+
+    if (record.count <= LEFTOVERS_MAX || record.hash != content_hash(content))
+        return 0;
+    return err_set(e, ERR_USAGE,
+                   "the check has failed on this content, and has left more than %d files. Push a "
+                   "fix, or to retry, remove %s/" REJECTED,
+                   LEFTOVERS_MAX, d->work_path.ptr);
+}
+
+bool leftovers_are_all_there_is(const struct destination *d)
+{
+    SCOPED(buf) bytes = {0};
+
+    return !d->spared.is_shared &&
+           state_file_read(destination_state(d), WAS_EMPTY, &bytes, NULL) == 0;
+}
