@@ -15,6 +15,11 @@ MS_BIND, MS_REC, MS_PRIVATE = 4096, 16384, 1 << 18
 A, SRV = 1, 33
 
 
+def start_loopback():
+    with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
+        fcntl.ioctl(s, 0x8914, struct.pack("16sH14x", b"lo", 1))  # SIOCSIFFLAGS, IFF_UP
+
+
 def own_network(scratch):
     """False where the system does not allow it."""
     resolver = os.path.join(scratch, "resolv.conf")
@@ -31,8 +36,7 @@ def own_network(scratch):
         if libc.mount(b"none", b"/", None, MS_REC | MS_PRIVATE, None) != 0 or \
                 libc.mount(resolver.encode(), os.path.realpath("/etc/resolv.conf").encode(), None, MS_BIND, None) != 0:
             return False
-        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as s:
-            fcntl.ioctl(s, 0x8914, struct.pack("16sH14x", b"lo", 1))  # SIOCSIFFLAGS, IFF_UP
+        start_loopback()
     except OSError:
         return False
     return True
@@ -43,6 +47,14 @@ def own_mounts():
     directory to be a mount point."""
     libc = ctypes.CDLL(None, use_errno=True)
     return libc.unshare(CLONE_NEWNS) == 0 and libc.mount(b"none", b"/", None, MS_REC | MS_PRIVATE, None) == 0
+
+
+def own_network_as_root():
+    """Own mounts and an own network without a user namespace, so that a server can change to another user. False if not allowed."""
+    if not own_mounts() or ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        return False
+    start_loopback()
+    return True
 
 
 def run_in_own_network():
