@@ -39,13 +39,13 @@ def test_a_setting_that_has_not_arrived_is_named():
     for name, options in ("COPSE_ENDPOINTS", []), ("ETCDCTL_PEERS", []), ("DIRECTORY", []), ("COPSE_NAME", ["--server"]), ("ETCD_NAME", ["--server"]):
         line = name + "=a\n"
         texts = [(line + "X=\xe9\n").encode("latin-1"), line.encode("utf-16"), line.encode("utf-16-le"), line.encode("utf-8-sig")]
-        for text in texts + [(before + line).encode() for before in ("export ", 'X="a\\"\n', 'X="open\n', "X='open\r\n", "X=a\\\n", "# a\\\n")]:
+        for text in texts + [(before + line).encode() for before in ('X="a\\"\n', 'X="open\n', "X='open\r\n", "X=a\\\n", "# a\\\n")]:
             assert "has not read %s from 0.conf" % name in check(text, options=options)
         assert not check(line.encode(), options=options, **{name: "a"})
 
 
 def test_a_drop_in_may_unset_a_name_or_replace_the_file():
-    assert not check("# caf\xe9's server\nCOPSE_NAME=\"a\"\r\nexport OTHER=1\nCOPSE_JOIN='b'\n".encode(), options=["--server"])
+    assert not check("# caf\xe9's server\nCOPSE_NAME=\"a\"\r\nOTHER=1\nCOPSE_JOIN='b'\n".encode(), options=["--server"])
 
 
 def test_an_ignored_line_for_another_program_stops_nothing():
@@ -55,7 +55,23 @@ def test_an_ignored_line_for_another_program_stops_nothing():
 
 def test_a_default_of_the_unit_hides_no_lost_file():
     assert "line 2 is not UTF-8" in check(b"KEY=/a\nOPTIONS=caf\xe9\n", KEY="", OPTIONS="")
-    assert "the first line" in check("OPTIONS=--shared\n".encode("utf-8-sig"), OPTIONS="")
+    assert "line 1 of" in check("OPTIONS=--shared\n".encode("utf-8-sig"), OPTIONS="")
+
+
+def test_only_lines_that_systemd_takes_pass():
+    for line in (b"export OPTIONS=--shared", b"export COPSE_NAME=a", b"Environment=A=1", b"EnvironmentFile=/a", b"VALUE: a", b"name: a=b",
+                 b"[Service]", b"--check true", b"data-dir=/a", b"1A=b", b"=b"):
+        for lines in with_odd_one(line, b"A='a'", b'B="b"'):
+            for options in [], ["--server"]:
+                assert "line %d of 0.conf" % (lines.index(line) + 1) in check(b"\n".join(lines), options=options, COPSE_NAME="a")
+
+
+def test_a_value_may_have_several_lines():
+    for value in b"'a\nb c'", b'"a\\"\nb c"', b"a \\\nb c", b"'a' \"\nb c\"", b"it's", b"'a\\'", b"a\\\\", b'a"b':
+        assert not check(b" OPTIONS = %s\r\nX=1\n" % value), value
+        assert "line %d of" % (2 + value.count(b"\n")) in check(b"OPTIONS=%s\nexport X=1\n" % value), value
+    assert "line 2 of" in check(b"OPTIONS='open\nVALUE=a\n", VALUE="")
+    assert not check(b"OPTIONS='open\n\n")
 
 
 def test_each_file_counts():
