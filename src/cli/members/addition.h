@@ -21,3 +21,5 @@ void addition_print_variables(const json_t *members, const char *id, const char 
  * `has_variables` tells whether the variables were printed. */
 void addition_advise(struct session *s, const json_t *members, const struct addition *new,
                      bool has_variables);
+/* Returns the member that listens on PORT of the host of HOST_URL, or NULL. */
+const json_t *addition_find_owner(const json_t *members, const char *host_url, unsigned port);

@@ -60,6 +60,8 @@ def test_members_with_different_ports_need_a_whole_url():
         other = free_url()
         member_id = re.search(r"ID (\w+)", m.ctl("member", "add", "m2", other).stdout)[1]
         assert "differ in scheme or port" in m.ctl("member", "add", "m3", "127.0.0.3", status=1).stderr
+        advised = m.ctl("member", "add", "m3", "127.0.0.1", status=1).stderr.split()[-1]
+        assert advised.startswith("http://127.0.0.1:") and advised not in (m.url, m.peer, other)
         assert peer_urls(m) == sorted([m.peer, other])
         m.ctl("member", "update", member_id, "127.0.0.2")
         assert peer_urls(m) == [m.peer, "http://127.0.0.2:%d" % port(other)]
@@ -116,6 +118,8 @@ def test_slips_change_nothing():
     with Member() as m:
         for words, text in (("add 127.0.0.2 m2", "name first"), ("add http://127.0.0.2:2380 m2", "name first"),
                             ("add m2 0.0.0.0", "peer URL"), ("add m2 2380", "peer URL"), ("add m2 [::12", "URL"), ("add m2 1::1]", "URL"),
+                            ("add m2 127.0.0.2:7000:7000", "different ports"), ("update m9 [::1]:7000:7000", "different ports"),
+                            ("add m2 127.0.0.2:7000:70000", "from 1 to 65535"),
                             ("update m9 127.0.0.2", "Couldn't find")):
             assert text in m.ctl("member", *words.split(), status=1).stderr
         assert copse("etcdctl", "--endpoints", m.url, "member", "add", "m2", "127.0.0.2")[0] == 1
