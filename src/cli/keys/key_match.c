@@ -43,6 +43,22 @@ bool key_match_has_path(const struct opts *o)
     return false;
 }
 
+static bool is_only_wildcards(const char *pattern)
+{
+    return strchr(pattern, '*') != NULL && pattern[strspn(pattern, "*?/")] == '\0';
+}
+
+bool key_match_takes_whole_store(const struct opts *o, const char *dir)
+{
+    struct key_match m = key_match_of(o, dir);
+
+    for (size_t i = 0; i < m.patterns.count && m.top_bytes == 0; i++) {
+        if (is_only_wildcards(m.patterns.items[i]))
+            return true;
+    }
+    return false;
+}
+
 bool key_match_has(const struct key_match *m, struct span key)
 {
     return key.len > m->top_bytes && path_patterns_match(m->patterns, span_from(key, m->top_bytes));
@@ -82,8 +98,9 @@ void key_match_advise(const struct session *s, const struct opts *o, const char 
 
     const char *slash = memrchr(clean.ptr, '/', (size_t)(star - clean.ptr));
     struct span dir = span_make(clean.ptr, slash > clean.ptr ? (size_t)(slash - clean.ptr) : 1);
+    bool rm_refuses = dir.len == 1 && is_only_wildcards(slash + 1);
 
-    buf_printf(&words, "%s%s%s --match ", removes ? "rm --dry-run" : "ls",
+    buf_printf(&words, "%s%s%s --match ", removes && !rm_refuses ? "rm --dry-run" : "ls",
                opts_flag(o, "recursive") ? " -r" : "",
                strstr(slash, "/_") != NULL ? " --hidden" : "");
     shell_word(&words, span_of(slash + 1));

@@ -20,6 +20,8 @@ struct key_match key_match_of(const struct opts *o, const char *dir);
 enum exit_status key_match_check(const struct opts *o) CP_MUST_CHECK;
 /* Whether a pattern names subdirectories, so that it needs a recursive listing even without -r. */
 bool key_match_has_path(const struct opts *o);
+/* Whether `dir` is the root, and a pattern such as * spells out no part of a name. */
+bool key_match_takes_whole_store(const struct opts *o, const char *dir);
 bool key_match_has(const struct key_match *m, struct span key);
 /* Keeps only those nodes below `dir` that match, and the directories that lead to them. */
 void key_match_prune(const struct key_match *m, const json_t *dir);

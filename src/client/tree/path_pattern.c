@@ -2,10 +2,82 @@
 #include "client/tree/path_pattern.h"
 
 #include "base/buf.h"
+#include "base/json/jsonw.h"
 
 #include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
+
+/* ---- characters ---- */
+
+/* fnmatch counts bytes unless it has a locale, which a static program may not find. So pattern and
+ * path are first rewritten with one byte for each character beyond ASCII. That byte tells whether
+ * it is one of the pattern's, or between which two of those it lies, so ranges keep their meaning.
+ */
+struct alphabet {
+    size_t count;
+    struct span wide[PATH_PATTERN_MAX_WIDE + 1]; /* of the pattern, each once */
+};
+
+/* A byte that is not UTF-8 counts as a character. */
+static struct span cut_character(struct span *text)
+{
+    const unsigned char *first = (const unsigned char *)text->ptr;
+    size_t bytes = *first < 0x80 ? 1 : jsonw_wide_len(first, text->len);
+    struct span character = span_make(text->ptr, bytes > 0 ? bytes : 1);
+
+    *text = span_from(*text, character.len);
+    return character;
+}
+
+static bool is_wide(struct span character)
+{
+    return (unsigned char)character.ptr[0] >= 0x80;
+}
+
+/* The result is odd for a character of the alphabet. UTF-8 sorts like the characters themselves. */
+static unsigned rank_of(const struct alphabet *alphabet, struct span character)
+{
+    unsigned rank = 0;
+
+    for (size_t i = 0; i < alphabet->count; i++) {
+        int order = span_cmp(alphabet->wide[i], character);
+
+        rank += order < 0 ? 2 : order == 0 ? 1 : 0;
+    }
+    return rank;
+}
+
+/* Returns false if `pattern` has too many different characters beyond ASCII. */
+static bool read_alphabet(struct alphabet *alphabet, struct span pattern)
+{
+    alphabet->count = 0;
+    while (pattern.len > 0 && alphabet->count <= PATH_PATTERN_MAX_WIDE) {
+        struct span character = cut_character(&pattern);
+
+        if (is_wide(character) && rank_of(alphabet, character) % 2 == 0)
+            alphabet->wide[alphabet->count++] = character;
+    }
+    return alphabet->count <= PATH_PATTERN_MAX_WIDE;
+}
+
+static void add_narrowed(struct buf *out, const struct alphabet *alphabet, struct span text)
+{
+    while (text.len > 0) {
+        struct span character = cut_character(&text);
+
+        buf_char(out,
+                 is_wide(character) ? (char)(0x80 + rank_of(alphabet, character)) : *character.ptr);
+    }
+}
+
+/* Other patterns match the same names whether they count bytes or characters. */
+static bool counts_characters(struct span pattern)
+{
+    return span_contains(pattern, SPAN("?")) || span_contains(pattern, SPAN("["));
+}
+
+/* ---- matching ---- */
 
 /* Returns what follows the first directories of `path` that match `piece`, or NULL. */
 static char *skip_match(const char *piece, char *path)
@@ -47,7 +119,7 @@ static bool matches_at_any_depth(char *pattern, char *path)
     return path != NULL && matches_at_any_depth(rest, path);
 }
 
-enum path_match path_pattern_match(struct span given, struct span path)
+static enum path_match match_bytes(struct span given, struct span path)
 {
     bool is_name = !span_contains(given, SPAN("/"));
     char pattern[sizeof("**/") + PATH_PATTERN_MAX_BYTES];
@@ -64,15 +136,33 @@ enum path_match path_pattern_match(struct span given, struct span path)
     return result;
 }
 
+enum path_match path_pattern_match(struct span pattern, struct span path)
+{
+    struct alphabet alphabet;
+    SCOPED(buf) narrow_pattern = {0}, narrow_path = {0};
+
+    if (!counts_characters(pattern) || !read_alphabet(&alphabet, pattern))
+        return match_bytes(pattern, path);
+    add_narrowed(&narrow_pattern, &alphabet, pattern);
+    add_narrowed(&narrow_path, &alphabet, path);
+    return match_bytes(buf_as_span(&narrow_pattern), buf_as_span(&narrow_path));
+}
+
 int path_patterns_check(struct path_patterns patterns, const char *option, struct err *e)
 {
     for (size_t i = 0; i < patterns.count; i++) {
         const char *pattern = patterns.items[i];
         size_t bytes = strlen(pattern);
+        struct alphabet alphabet;
 
         if (bytes == 0 || bytes > PATH_PATTERN_MAX_BYTES)
             return err_set(e, ERR_USAGE, "%s: a pattern must have from 1 to %d bytes", option,
                            PATH_PATTERN_MAX_BYTES);
+        if (counts_characters(span_of(pattern)) && !read_alphabet(&alphabet, span_of(pattern)))
+            return err_set(e, ERR_USAGE,
+                           "%s: a pattern with ? or [ may have at most %d different characters "
+                           "beyond ASCII",
+                           option, PATH_PATTERN_MAX_WIDE);
         if (pattern[0] == '/' || strncmp(pattern, "./", 2) == 0 || pattern[bytes - 1] == '/')
             return err_set(e, ERR_USAGE,
                            "%s takes a name or a relative path, with no slash at either end, such "

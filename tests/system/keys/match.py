@@ -93,6 +93,22 @@ def test_slips_remove_nothing(m):
     assert m.get("/d/tmp-c") == m.get("/d/kept") == "1"
 
 
+def test_an_empty_variable_does_not_empty_the_store(m):
+    fill(m)
+    for words in ["*", "/"], ["*", "//"], ["**", "/", "--dry-run"], ["*/*", "/"], ["tmp-*", "--match", "?*", "/", "-f"]:
+        assert "variable is empty" in m.ctl("rm", "-r", "--match", *words, status=1).stderr and not gone(m)
+    with Shell() as shell:
+        assert "/tmp-outside" in shell.types(m.ctl("rm", "/*", status=4).stderr.partition("run: ")[2]).stdout
+    m.ctl("rm", "-r", "--match", "?", "/")
+    assert listed(m, "-r") == ["/tmp-outside"]
+
+
+def test_a_pattern_counts_characters(m):
+    m.ctl("mset", "/u/jörg", "1", "/u/rené", "2")
+    m.ctl("rm", "--match", "*[äöü]*", "/u", env=environment(LC_ALL="C"))
+    assert listed(m, "--match", "ren?", "/u") == listed(m, "/u") == ["/u/rené"]
+
+
 def test_a_match_that_goes_meanwhile_stops_nothing(m):
     fill(m)
     with Stepper(m) as gateway:
