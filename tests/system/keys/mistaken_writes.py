@@ -257,11 +257,9 @@ def test_get_waits_for_the_bytes_of_a_new_key(m):
         assert m.ctl("--endpoints", server.url, "get", "--wait", "1h", "/k").stdout == "stored\n"
 
 
-def test_a_watch_that_would_wait_for_ever_gets_a_warning(m):
+def test_a_watch_that_would_wait_for_ever_is_refused_or_gets_a_warning(m):
     after = str(m.put("/dir/k"))
-    with Background(m.ctl_words("exec-watch", "/dir/k", "true")) as client:
-        client.says("KEY -- PROGRAM")
-        assert client.text().count("\n") == 1 and client.poll() is None
+    assert "KEY -- PROGRAM" in m.ctl("exec-watch", "/dir/k", "true", status=1).stderr
     m.put("/dir/k", "new")
     with Background(m.ctl_words("exec-watch", "--after-index", after, "echo", "ran", "/dir/k")) as client:
         client.says("ran")
