@@ -43,7 +43,7 @@ void hub_wake(struct hub *h);
 /* An index without event. */
 void hub_skip(struct hub *h, uint64_t index);
 /* The history begins anew behind LAST: all up to it is cleared. For a tree that came whole, without
- * its history. */
+ * its history, and to forget old values. */
 void hub_reset(struct hub *h, uint64_t last);
 
 /* Wakes S with NEWS_TRIAL. */

@@ -35,7 +35,7 @@ def test_a_mistake_is_found_and_undone(m):
         assert json.loads(m.ctl("-o", "json", "rollback", "--to", str(first), "/app").stdout)["written"] == written
     assert m.ctl("history", "--compact", str(first + 1), "/app").stdout == "/app has its history from index %d\n" % (first + 1)
     assert "401" in m.ctl("get", "--at", str(first), "/app/port", status=4).stderr
-    assert m.ctl("history", "--off", "/app").stdout.startswith("/app has no rule now, and the members have forgotten the last hour of all")
+    assert m.ctl("history", "--off", "/app").stdout.startswith("/app has no rule now, and the members have forgotten the last hour of its keys")
 
 
 def test_times_and_ages(m):

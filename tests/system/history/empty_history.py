@@ -38,7 +38,7 @@ def test_a_change_of_accounts():
         for key in "/team/port", "/team/gone":
             m.put(key)
         m.ctl("rm", "/team/gone")
-        m.change_accounts("roles/other", {"role": "other"})
+        m.change_accounts("roles/ann", {"role": "ann", "grant": {"kv": {"read": ["/more"]}}})
         names = "port", "gone", "never", "old"
         assert [reason(m, "/team/" + name, user="ann:annpw") for name in names] == ["accounts", "accounts", "accounts", "forgotten"]
         assert [reason(m, "/team/" + name) for name in names] == [None, None, "missing", "forgotten"]

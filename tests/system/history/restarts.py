@@ -9,6 +9,7 @@ import stat
 import sys
 
 from lib import quick_passwords
+from lib.client import Client
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, copse
@@ -181,6 +182,61 @@ def test_a_restart_shows_nothing_that_was_hidden():
         restart(m)
         assert is_forgotten(m, "/", dropped) and m.get("/app/port?at=%d" % before_accounts) == "80"
         assert is_forgotten(m, "/app/port", before_accounts, user="ann:annpw")
+
+
+def test_a_restart_does_not_end_the_undo_of_a_user():
+    with Member(*SNAPSHOTS) as m:
+        m.enable_accounts(ann=(["/app/*"], []))
+        good = slip(m)
+        take_snapshot(m)
+        restart(m)
+        assert not is_forgotten(m, "/app/port", good, user="ann:annpw")
+
+
+def test_no_way_to_a_permission_shows_an_earlier_value():
+    """Each caller has the directory of its name. The lists are the steps before and after the write of an old value."""
+    def role(name, directory):
+        return "PUT", "roles/" + name, {"role": name, "permissions": {"kv": {"read": ["/%s/*" % directory]}}}
+
+    def user(name, *roles):
+        return "PUT", "users/" + name, {"user": name, "password": "pw", "roles": list(roles)}
+
+    def grant(name):
+        return "PUT", "roles/" + name, {"role": name, "grant": {"kv": {"read": ["/%s/*" % name]}}}
+
+    ways = {
+        "new": ([role("new", "new")], [user("new", "new")]),
+        "wider": ([role("wider", "other"), user("wider", "wider")], [grant("wider")]),
+        "joins": ([role("joins", "joins"), user("joins")], [("PUT", "users/joins", {"user": "joins", "grant": ["joins"]})]),
+        "again": ([role("again", "again"), user("again", "again")], [("DELETE", "users/again", None), user("again", "again")]),
+        "reborn": ([role("reborn", "other"), user("reborn", "reborn"), ("DELETE", "roles/reborn", None)], [role("reborn", "reborn")]),
+        "guest": ([], [grant("guest")]),
+        "switch": ([role("switch", "switch"), user("switch", "switch")], [("DELETE", "enable", None), ("PUT", "enable", None)]),
+    }
+
+    def take(steps):
+        for method, path, body in steps:
+            assert m.ask(method, "/v2/auth/" + path, body).status in (200, 201), path
+
+    def check(name):
+        caller = Client(m.url) if name == "guest" else m
+        how = {} if name == "guest" else {"user": name + ":pw"}
+        assert caller.read("/v2/keys/%s/k" % name, **how)["node"]["value"] == "8080"
+        assert is_forgotten(caller, "/%s/k" % name, old[name], **how) and not caller.read("/v2/history/" + name, **how)["changes"]
+
+    with Member(*SNAPSHOTS) as m:
+        m.enable_accounts()
+        old = {}
+        for name, (before, after) in ways.items():
+            take(before)
+            old[name] = slip(m, "/%s/k" % name)
+            take(after)
+            check(name)
+        take_snapshot(m)
+        restart(m)
+        for name in ways:
+            check(name)
+            assert not is_forgotten(m, "/%s/k" % name, old[name])
 
 
 def test_a_new_rule_hides_nothing_after_a_restart():

@@ -1,9 +1,9 @@
 /* past_holes: the paths whose changes a rule has forgotten, although it keeps older changes of
  * other paths. A read that would need such a change is refused.
  *
- * `recent` gets a hole for a path that is too busy (past_thin.h). From feature level 6 on, a rule
- * gets one for a write that exceeds its size. The holes of a rule are in snapshots, so all members
- * must make the same ones: to change a limit of this file, raise the feature level. */
+ * `recent` gets a hole for a path that is too busy, or wiped (past_thin.h). From feature level 6
+ * on, a rule gets one for a write that exceeds its size. The holes of a rule are in snapshots, so
+ * all members must make the same ones: to change a limit of this file, raise the feature level. */
 #pragma once
 
 #include "data/store/history/past.h"

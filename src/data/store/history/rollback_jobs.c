@@ -32,7 +32,7 @@ enum v2_code rollback_jobs_find(struct rollback_jobs *out, const struct rollback
     struct past_tree *past = NULL; /* most rollbacks meet no job, and so need none */
     struct past_list list;
     struct past_item item;
-    past_list_begin(&list, v, key, UINT64_MAX, true);
+    past_list_begin(&list, v, key, UINT64_MAX, r->viewer);
     while (code == V2_OK && out->example.len == 0 && past_list_next(&list, &item) &&
            item.change->index > r->before) {
         if (item.path.len == key.len || !queue_is_job_name(path_name(item.path)))
@@ -88,7 +88,7 @@ enum v2_code rollback_jobs_plan_delays(struct rollback_jobs *out, const struct r
         uint64_t found;
         key = queue_key_with(key, QUEUE_CLAIM_PREFIX, &claim);
         enum v2_code code =
-            past_resolve(v, key, &(struct past_when){.index = r->before}, true, &found, cause);
+            past_resolve(v, key, &(struct past_when){.index = r->before}, r->viewer, &found, cause);
         if (code != V2_OK)
             return code;
     }
