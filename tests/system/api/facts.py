@@ -2,7 +2,6 @@
 # suites: address release
 """The mode, the version and the time of a key: as parameters, in responses, and with stat."""
 import datetime
-import email.utils
 import json
 import sys
 import time
@@ -122,16 +121,25 @@ def test_the_name_etcd_ignores_an_unknown_mode(_):
         assert m.ask("DELETE", "/v2/keys/k?mode=600").status == 200
 
 
-def test_a_raw_value_has_its_time_once_that_second_is_over(m):
-    m.put("/k")
+def wait_for_the_second_after(m, key):
+    written = seconds(facts(m, key)["modifiedTime"])
+
+    def is_over():
+        m.put("/clock")
+        return seconds(facts(m, "/clock")["modifiedTime"]) > written
+    wait_for(is_over, "the second does not end")
+
+
+def test_a_raw_value_has_a_tag_but_no_time(m):
+    """With Last-Modified, curl -z would miss a second write within one second for ever."""
+    index = m.put("/k")
+    wait_for_the_second_after(m, "/k")
     with Proxy(of=[m]) as proxy:
         for server in m, proxy:
-            modified = wait_for(lambda server=server: server.ask("GET", "/v2/keys/k?raw").headers.get("Last-Modified"), "no Last-Modified")
-            assert email.utils.parsedate_to_datetime(modified).timestamp() == seconds(facts(m, "/k")["modifiedTime"])
+            headers = server.ask("GET", "/v2/keys/k?raw").headers
+            assert "Last-Modified" not in headers and (headers["ETag"], headers["Cache-Control"]) == ('"%d"' % index, "no-cache")
             assert stat(server, "/k") == stat(m, "/k")
         proxy.ctl("set", "--mode", "600", "/k", "x")
-    assert "Last-Modified" not in m.ask("GET", "/v2/keys/k").headers
-    assert m.ask("GET", "/v2/keys/k?raw").headers["Cache-Control"] == "no-cache"  # a cache would guess a lifetime from that time
 
 
 def test_they_survive_a_restart_and_a_backup(m):
@@ -172,7 +180,7 @@ def test_only_stat_prints_facts(m):
 def test_stat_sorts_by_time(m):
     """A refresh raises the index of a key, but does not change its time."""
     m.put("/d/old")
-    wait_for(lambda: "Last-Modified" in m.ask("GET", "/v2/keys/d/old?raw").headers, "the second does not end")
+    wait_for_the_second_after(m, "/d/old")
     for key in "/d/b", "/e", "/d/sub/c", "/d/a%0Az":
         m.put(key)
     m.ctl("update", "--refresh", "--ttl", "900", "/d/old")
