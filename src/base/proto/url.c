@@ -142,3 +142,16 @@ struct span url_without_authority(struct span raw)
     }
     return raw;
 }
+
+bool url_path_starts(struct span path, struct span prefix)
+{
+    size_t at = 0;
+
+    for (size_t i = 0; i < prefix.len; i++) {
+        if (at == path.len || path.ptr[at++] != prefix.ptr[i])
+            return false;
+        while (prefix.ptr[i] == '/' && at < path.len && path.ptr[at] == '/')
+            at++;
+    }
+    return true;
+}

@@ -31,3 +31,5 @@ struct span url_without_authority(struct span raw);
 /* Go's path.Clean with a kept trailing slash, as ServeMux does: appends the clean form of the
  * decoded path; returns true when it equals S. */
 bool url_clean_path(struct buf *out, struct span s);
+/* Whether PATH begins with PREFIX, which is clean, if several slashes in a row count as one. */
+bool url_path_starts(struct span path, struct span prefix);

@@ -55,7 +55,7 @@ def test_figures_follow_requests():
         before = scrape(s)
         s.put("/a")
         s.put("/b")
-        assert s.ask("GET", "/v2/keys/a//b")[0] == 301  # no request to a key
+        assert s.ask("GET", "//version")[0] == 301  # no request to a key
         assert s.ask("GET", "/v2/keys/a?quorum=true")[0] == 200
         assert s.ask("GET", "/v2/keys/none")[0] == 404
         assert s.ask("PUT", "/v2/keys/a", "value=x&prevExist=false")[0] == 412

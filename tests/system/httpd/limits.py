@@ -109,7 +109,7 @@ def test_a_long_target_that_is_redirected():
     with Member() as s:
         for n in 1000, 5000, 8000, HEAD - 200:
             for byte in b"k", b"\xc3":
-                got = answer_to(s, b"GET //v2/keys/" + byte * n + b" HTTP/1.1\r\nHost: a\r\n\r\n")
+                got = answer_to(s, b"GET //ui/" + byte * n + b" HTTP/1.1\r\nHost: a\r\n\r\n")
                 assert got in (301, 414), "%d of %r: %r" % (n, byte, got)
 
 

@@ -11,7 +11,7 @@ import tempfile
 
 from lib.cluster import Cluster
 from lib.harness import PATIENCE_S, Skipped, needs, run
-from lib.member import Etcd, Member, Proxy, copse, free_url
+from lib.member import Etcd, Member, NamedEtcd, Proxy, copse, free_url
 from lib.paste import AWKWARD, Shell
 
 NOBODY = 65534
@@ -121,9 +121,9 @@ def test_no_message_has_the_password_of_a_url():
             assert "sesame" not in m.log()
 
 
-def test_a_redirected_write_keeps_its_value_and_its_condition():
+def test_under_the_name_etcd_a_redirected_write_keeps_its_value_and_its_condition():
     needs("curl")
-    with Member() as m, Proxy(of=[m]) as proxy, Shell() as shell:
+    with NamedEtcd() as m, Proxy(of=[m]) as proxy, Shell() as shell:
         for server in m, proxy:
             m.put("/k", "first")
             curl = "curl -fsL --noproxy '*' -X PUT %s/v2/keys//k -d value=second -d prevExist=" % server.url

@@ -1,4 +1,5 @@
-/* What is answered before any handler, and which handler gets what. Rows asked of etcd 3.4.23. */
+/* What is answered before any handler, and which handler gets what. Rows asked of etcd 3.4.23,
+ * so they have its policy. */
 #include "fake_engine.h"
 #include "rig.h"
 
@@ -93,7 +94,7 @@ TEST(routes, .times = CP_COUNT(rows))
 {
     struct engine e;
     fake_engine_init(&e);
-    struct api a = {.engine = &e};
+    struct api a = {.engine = &e, .policy.redirects_in_v2 = true};
     struct api_request rq = {.method = rows[_i].method, .target = span_of(rows[_i].target)};
     struct api_result out;
     const char *what = rows[_i].target;
@@ -107,6 +108,48 @@ TEST(routes, .times = CP_COUNT(rows))
     ck_assert(!out.reply.cluster_id && !out.reply.has_etcd_index && !out.reply.has_raft);
     api_reply_fini(&out.reply);
     fake_engine_fini(&e);
+}
+
+static const struct {
+    enum v2_method method;
+    const char *target;
+    const char *used; /* NULL if the request is not served */
+    int status;       /* then */
+} unclean[] = {
+    {V2_M_GET, "/v2/keys//a?raw", "/v2/keys/a", 0},
+    {V2_M_GET, "/v2/keys//", "/v2/keys/", 0},
+    {V2_M_HEAD, "/v2/keys/a//", "/v2/keys/a/", 0},
+    {V2_M_GET, "/v2/history/a//b", "/v2/history/a/b", 0},
+    {V2_M_PUT, "/v2/keys/%2fa", "/v2/keys/a", 0},
+    {V2_M_PUT, "/v2/keys//a..//.b", "/v2/keys/a../.b", 0},
+    {V2_M_DELETE, "//v2//keys//a/", "/v2/keys/a/", 0},
+    {V2_M_POST, "/v2//txn", "/v2/txn", 0},
+    {V2_M_POST, "/v2/leases//a/b", "/v2/leases/a/b", 0},
+    {V2_M_POST, "/v2/pop//a", "/v2/pop/a", 0},
+    {V2_M_DELETE, "/v2/keys/a//", NULL, 400},
+    {V2_M_DELETE, "/v2/history//", NULL, 400},
+    {V2_M_POST, "/v2/history/a//b", NULL, 400},
+    {V2_M_POST, "/v2/leases///a", NULL, 400},
+    {V2_M_POST, "/v2/pop/a//b", NULL, 400},
+    {V2_M_GET, "/v2/keys/a/../b", NULL, 400},
+    {V2_M_GET, "/v2/keys/a/%2e", NULL, 400},
+    {V2_M_GET, "/v2/../version", NULL, 400},
+    {V2_M_GET, "//version", NULL, 301},
+    {V2_M_GET, "/v2x//a", NULL, 301},
+};
+
+TEST(nothing_below_v2_is_redirected, .times = CP_COUNT(unclean))
+{
+    struct target t;
+    struct api_reply reply = {0};
+    ck_assert_int_eq(target_parse(span_of(unclean[_i].target), &t), TARGET_UNCLEAN);
+    ck_assert_int_eq(target_clean(&t, &(struct policy){0}, unclean[_i].method, &reply),
+                     unclean[_i].used != NULL);
+    ck_assert_int_eq(reply.status, unclean[_i].status);
+    if (unclean[_i].used != NULL)
+        same_text(unclean[_i].target, t.path, unclean[_i].used);
+    api_reply_fini(&reply);
+    target_fini(&t);
 }
 
 TEST(health_without_leader)
