@@ -24,6 +24,9 @@
 #define LIMIT_PATH_BYTES 16384
 /* Components of a key path. */
 #define LIMIT_PATH_DEPTH 1024
+/* The window of a counter: 100 years. The clock ends in the year 2262. */
+#define LIMIT_WINDOW_S    UINT64_C(3153600000)
+#define LIMIT_WINDOW_HINT "a whole number of seconds from 1 to 3153600000"
 /* One component of a key path. */
 #define LIMIT_NAME_BYTES 16384
 /* Request line and headers, by default: 431, or 414 when the request line alone is longer. Each

@@ -101,6 +101,16 @@ def test_a_window_tells_the_seconds_that_are_left():
         assert "X-Copse-TTL" not in server.ask("GET", "/v2/keys/n?raw").headers
 
 
+def test_a_window_has_at_most_100_years():
+    with Member() as server:
+        for seconds, is_taken in (3153600001, False), (9999999999, False), (3153600000, True):
+            operation = {"action": "incr", "key": "/b", "value": "1", "window": seconds}
+            assert server.ask("PATCH", "/v2/keys/a", "incr=1&window=%d" % seconds).status == (201 if is_taken else 400)
+            assert server.ask("POST", "/v2/txn", {"then": [operation]}).status == (200 if is_taken else 400)
+            server.ctl("incr", "--window", str(seconds), "/c", status=0 if is_taken else 1)
+        assert all(server.get(key) == "1" and server.node(key)["ttl"] > 3153000000 for key in ("/a", "/b", "/c"))
+
+
 def test_what_patch_refuses():
     rows = [
         ("/n", b"incr=1&value=2", (), 400, 209), ("/n", b"incr=1&prevExist=true", (), 400, 209),

@@ -386,6 +386,16 @@ def test_appends_and_additions():
         assert server.index() == index
 
 
+def test_an_appended_key_keeps_the_limits_of_a_key():
+    with Member("--max-head-bytes", "32768") as server:
+        for fits, beyond in ("/".ljust(16384 - 21, "q"), "q"), ("/d" * 1023, "/d"):
+            index = server.index()
+            assert server.ask("POST", "/v2/keys" + fits + beyond, "value=v").status == 414
+            assert txn(server, then=[dict(write(fits + beyond), action="append")])[1]["errorCode"] == 209 and server.index() == index
+            assert server.get(server.ask("POST", "/v2/keys" + fits, "value=v").json["node"]["key"]) == "v"
+            assert txn(server, then=[dict(write(fits), action="append")])[0] == 200
+
+
 def test_an_appended_key_is_judged_under_the_name_that_it_would_get():
     with Member() as server:
         server.put("/read")

@@ -14,7 +14,7 @@ import threading
 
 from lib.background import Background
 from lib.harness import PATIENCE_S, run, wait_for
-from lib.member import Member, copse, environment
+from lib.member import Member, NamedEtcd, copse, environment
 from lib.mock import Mock
 from lib.plain_program import plain_program
 
@@ -79,7 +79,10 @@ def test_updatedir_erases_no_value(m):
     for env in environment(), environment(COPSE_FENCE="/file@%d" % index):
         for words in "/file", "--ttl 600 /file":
             assert "no directory" in m.ctl("updatedir", *words.split(), env=env, status=1).stderr and m.index() == index
-    assert not etcdctl(m, "updatedir", "/file").stderr and not m.node("/file").get("value")
+    with NamedEtcd() as etcd:
+        etcd.put("/file", "old")
+        assert not etcdctl(m, "--endpoints", etcd.url, "updatedir", "/file").stderr and not etcd.node("/file").get("value")
+    m.put("/file", "")
     m.put("/folder/k")
     for key in "/file", "/folder":
         assert not m.ctl("updatedir", "--ttl", "600", key).stderr and m.node(key)["ttl"] > 0

@@ -3,7 +3,7 @@
 
 #include "api/keys/txn_body.h"
 
-#define WINDOW_RULE "\"window\" takes a whole number of seconds from 1 on, in place of \"ttl\""
+#define WINDOW_RULE "\"window\" takes a whole number of seconds from 1 to 3153600000, in place of \"ttl\""
 
 static const struct {
     const char *body;
