@@ -66,16 +66,17 @@ def test_the_undo_of_a_removal_brings_back_the_waiting_jobs_with_their_delays():
             assert "_copse" not in done.stdout + done.stderr
             assert values(m, QUEUE) == ["running", "waiting", "later", "delayed"]
             assert MONTH_S - 3600 < listed(m, QUEUE)[2]["delay"] <= MONTH_S
+            assert [node["key"][len(QUEUE):][:16] for node in nodes(m, QUEUE)[3:]] == ["/_copse-attempt-", "/_copse-claim-00"]
 
 
 def test_a_cancelled_job_returns_with_its_delay():
-    for names_job in True, False:
+    for how in "key", "change", "jobs":
         with Member() as m:
             key = add(m, "later&delay=%d" % MONTH_S, queue=QUEUE)
             change = m.ask("DELETE", "/v2/keys" + key).json["node"]["modifiedIndex"]
             wait_for(lambda m=m: nodes(m, QUEUE) == [], "the delay stays")
-            m.ctl("rollback", *([key] if names_job else ["--change", str(change), QUEUE]))
-            assert numbers(m, QUEUE) == [0, 0, 1, 0]
+            done = m.ctl("rollback", *{"key": [key], "change": ["--change", str(change), QUEUE], "jobs": ["--jobs", QUEUE]}[how])
+            assert numbers(m, QUEUE) == [0, 0, 1, 0] and "_copse" not in done.stderr
 
 
 def test_a_delay_that_is_over_does_not_return():

@@ -56,9 +56,23 @@ static bool brings_job_back(const struct version *v, const struct store_op *op)
            edit_node_at(version_root(v), op->path) == NULL;
 }
 
-/* The path gets its pointer when `paths` has stopped growing. */
-static void add_delay(struct rollback_jobs *out, const struct past_tree *past, struct span job,
+static struct span copy_of(struct span text)
+{
+    return span_make(mem_dup(text.ptr, text.len), text.len);
+}
+
+/* Plans to write KEY as it was THEN. */
+static void add_write(struct txn_list *list, struct span key, const struct node *then,
                       int64_t now_ns)
+{
+    txn_list_add(list)->op =
+        (struct store_op){OP_PUT, .flags = OP_HAS_TTL,
+                          .ttl_s = (uint64_t)(node_expires_ns(then) - now_ns - 1) / SECOND_NS + 1,
+                          .path = copy_of(key), .value = copy_of(node_value(then))};
+}
+
+static void add_delay(struct rollback_jobs *out, const struct past_tree *past, struct span job,
+                      bool knows_notes, int64_t now_ns)
 {
     SCOPED(buf) text = {0};
     struct span key = queue_key_with(job, QUEUE_CLAIM_PREFIX, &text);
@@ -66,11 +80,11 @@ static void add_delay(struct rollback_jobs *out, const struct past_tree *past, s
     if (claim == NULL || node_expires_ns(claim) <= now_ns ||
         !span_eq(node_value(claim), SPAN(QUEUE_DELAYED)))
         return;
-    buf_span(&out->paths, key);
-    txn_list_add(&out->delays)->op =
-        (struct store_op){OP_PUT, .flags = OP_HAS_TTL,
-                          .ttl_s = (uint64_t)(node_expires_ns(claim) - now_ns - 1) / SECOND_NS + 1,
-                          .path.len = key.len, .value = SPAN(QUEUE_DELAYED)};
+    add_write(&out->delays, key, claim, now_ns);
+    key = queue_key_with(job, QUEUE_NOTE_PREFIX, &text);
+    const struct node *note = knows_notes ? past_node_at(past, key) : NULL;
+    if (note != NULL && node_expires_ns(note) > now_ns)
+        add_write(&out->notes, key, note, now_ns);
 }
 
 enum v2_code rollback_jobs_plan_delays(struct rollback_jobs *out, const struct rollback_change *r,
@@ -97,20 +111,23 @@ enum v2_code rollback_jobs_plan_delays(struct rollback_jobs *out, const struct r
         return V2_NO_MEMORY;
     for (unsigned i = first; i < ops->n; i++)
         if (brings_job_back(v, &ops->op[i].op))
-            add_delay(out, past, ops->op[i].op.path, r->now_ns);
+            add_delay(out, past, ops->op[i].op.path, claim.len == 0, r->now_ns);
     past_tree_free(past);
-
-    const char *path = out->paths.ptr;
-    for (unsigned i = 0; i < out->delays.n; i++) {
-        out->delays.op[i].op.path.ptr = path;
-        path += out->delays.op[i].op.path.len;
-    }
     return V2_OK;
+}
+
+static void free_writes(struct txn_list *list)
+{
+    for (unsigned i = 0; i < list->n; i++) {
+        mem_free((void *)(uintptr_t)list->op[i].op.path.ptr);
+        mem_free((void *)(uintptr_t)list->op[i].op.value.ptr);
+    }
+    mem_free(list->op);
 }
 
 void rollback_jobs_fini(struct rollback_jobs *jobs)
 {
-    mem_free(jobs->delays.op);
-    buf_fini(&jobs->paths);
+    free_writes(&jobs->delays);
+    free_writes(&jobs->notes);
     *jobs = (struct rollback_jobs){0};
 }

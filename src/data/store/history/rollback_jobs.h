@@ -12,9 +12,9 @@ struct rollback_jobs {
     /* A job below the key that the plan would delete, or that it would bring back although it has
      * left its queue by itself, and not with its directory. Borrows from the version. */
     struct span example;
-    /* A write for each job of the plan's transaction that comes back before it is due. */
-    struct txn_list delays;
-    struct buf paths; /* of those writes */
+    /* A write of the claim for each job of the plan's transaction that comes back before it is due,
+     * and one of its note, which tells from when on it waits. They own their paths and values. */
+    struct txn_list delays, notes;
 };
 
 /* Both look at the finished plan of R for KEY. They return V2_OK, or V2_NO_MEMORY if a past tree
@@ -23,7 +23,8 @@ struct rollback_jobs {
 /* Sets OUT->example, or leaves it empty if there is no such job. */
 enum v2_code rollback_jobs_find(struct rollback_jobs *out, const struct rollback_change *r,
                                 const struct version *v, struct span key);
-/* Sets OUT->delays. It also fails as past_resolve does, if the history lacks a delay. */
+/* Sets OUT->delays and OUT->notes. It also fails as past_resolve does, if the history lacks a
+ * delay. */
 enum v2_code rollback_jobs_plan_delays(struct rollback_jobs *out, const struct rollback_change *r,
                                        const struct version *v, struct span key, struct buf *cause);
 void rollback_jobs_fini(struct rollback_jobs *jobs);
