@@ -53,3 +53,5 @@ enum exit_status template_check_jq_output(struct span output, struct err *e);
 /* Runs --render if it is given, and else jq, for the file at hand. */
 enum exit_status template_run_program(struct template_job *job, struct span template,
                                       struct buf *output, struct err *e);
+/* To whom a stored or a local file among the templates is closed, as bits of enum key_mode. */
+unsigned template_closed_to(const struct document_node *file);

@@ -16,7 +16,7 @@ static bool add_needed(struct template_job *job, struct document *out,
     is_needed =
         is_needed || template_is_for_inclusion(node) || template_engine(node) != ENGINE_NONE;
     if (node->kind != DOCUMENT_MAP) {
-        bool is_withheld = !is_needed && (node->place.is_secret || (node->mode & KEY_CLOSED) != 0);
+        bool is_withheld = !is_needed && (node->place.is_secret || template_closed_to(node) != 0);
 
         job->withholds_files = job->withholds_files || is_withheld;
         return is_withheld || document_add(out, *node);

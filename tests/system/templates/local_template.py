@@ -157,6 +157,23 @@ def test_a_new_file_is_executable_or_private_if_its_template_is(r):
     assert (r.home / "single").stat().st_mode & 0o777 == 0o755
 
 
+def test_a_private_include_is_not_published(r):
+    needs_jinja()
+    r.store({"v/x": "1"})
+    write_directory(r, {"_common": "gzip", "app.j2": '{% include "_common" %}', "copied": "", "db.j2": "secret", "key": "secret"})
+    for name in "db.j2", "key":
+        (r.home / "t" / name).chmod(0o600)
+    words = "--local-template", "t", "@/v"
+    for mode in 0o644, 0o640, 0o600:
+        (r.home / "t/_common").chmod(mode)
+        r.ctl("pull", *words, str(mode))
+        assert {path.name: path.stat().st_mode & 0o777 for path in (r.home / str(mode)).iterdir()} == \
+            {"app": mode, "copied": 0o644, "db": 0o600, "key": 0o600}
+    for name in "db.j2", "key":
+        write_directory(r, {"app.j2": '{%% include "%s" %%}' % name})
+        r.fails(6, "to include a closed file, begin its name with _", *words)
+
+
 def test_an_include_needs_a_directory(r):
     needs("jq")
     needs_jinja()
