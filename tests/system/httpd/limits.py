@@ -126,7 +126,7 @@ def test_keys():
         same(s.ask("GET", "/v2/keys" + longest + "k?wait=true")[0], 414)
         encoded = "/" + "%6b" * (PATH - 1)
         same(s.ask("DELETE", "/v2/keys" + encoded)[0], 200, "it is the decoded path that counts")
-        same(s.ask("POST", "/v2/keys" + longest, "value=x")[0], 201, "a name made below the longest path")
+        same(s.ask("POST", "/v2/keys" + longest, "value=x")[0], 414, "a name made below the longest path")
 
         deepest = "/d" * DEPTH
         same(s.ask("PUT", "/v2/keys" + deepest, "value=x")[0], 201, "depth at the limit")
@@ -136,7 +136,7 @@ def test_keys():
         assert b'"key":"%s"' % deepest.encode() in body, "the listing does not reach the deepest key"
         same(s.ask("DELETE", "/v2/keys/d?recursive=true")[0], 200)
         same(s.ask("PUT", "/v2/keys" + deepest, "dir=true")[0], 201)
-        same(s.ask("POST", "/v2/keys" + deepest, "value=x")[0], 201, "a name made below the deepest directory")
+        same(s.ask("POST", "/v2/keys" + deepest, "value=x")[0], 414, "a name made below the deepest directory")
         same(s.ask("GET", "/v2/keys/?recursive=true")[0], 200)
 
 

@@ -90,7 +90,8 @@ def test_a_lasting_watch_goes_on_after_a_value_that_cannot_be_read():
         before = server.put("/d/k")
         for value in FIRST, SECOND:
             store(server, "/d/k", value)
-        server.ctl("history", "--off", "/")
+        for words in ["--keep", "1d"], ["--off"]:  # this forgets the values, and leaves their events
+            server.ctl("history", *words, "/d")
         words = "watch", "-r", "--forever", "--wait", "1s", "--after-index", str(before), "/d"
 
         def watch_both_changes():
