@@ -68,6 +68,19 @@ def test_a_later_push_of_a_part_counts_unless_that_is_excluded(m):
     push(m, "repo/web", "/cfg/web")
 
 
+def test_a_part_that_a_newer_commit_has_deleted_does_not_return(m):
+    two_commits(m)
+    push(m, "old", "/cfg")
+    git(m.home / "repo", "rm", "-qr", "db")
+    commit(m.home / "repo", {"new": "1"})
+    push(m, "--delete", "repo", "/cfg")
+    for part in "db", "db/a":
+        refused(m, "old/" + part, "/cfg/" + part)
+    push(m, "old/db", "/cfg/elsewhere")
+    m.ctl("rm", "/cfg/new")
+    push(m, "repo/new", "/cfg/new")
+
+
 def test_what_takes_no_commit_back_needs_no_option(m):
     two_commits(m)
     push(m, "old", "/cfg")
