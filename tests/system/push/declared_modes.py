@@ -182,6 +182,35 @@ def test_a_new_key_needs_a_line_if_git_the_umask_or_a_directory_has_closed_its_f
     assert modes(r) == {"a": "644", odd: "600", " d/x\ty": "600", "vpn/conf": "640"}
 
 
+def test_the_directories_above_the_target_of_a_linked_source_do_not_count(r):
+    """That is how certbot keeps its files."""
+    save(r, {"archive/cert1.pem": 0o644, "archive/key1.pem": 0o600})
+    (r.home / "src/archive").chmod(0o700)
+    (r.home / "src/live").mkdir()
+    for name in "cert", "key":
+        (r.home / "src/live" / name).symlink_to("../archive/%s1.pem" % name)
+        assert said(r, "src/live/" + name, "@/" + name) == ""
+    assert modes(r) == {"cert": "644", "key": "600"}
+    refused(r, UNDECLARED + "@/all/cert;", "--follow-links", "src/live", "@/all")
+
+
+def test_a_file_below_a_directory_that_the_user_may_not_enter(r):
+    """After sudo -u, the working directory is still in the home of root."""
+    def push_locked_in():
+        script = 'chmod 0 "$0" && "$@"; status=$?; chmod 700 "$0"; exit $status'
+        limited = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
+        words = r.member.ctl_words("push", "a", r.key + "/a")
+        return subprocess.run(["sh", "-c", script, r.home / "src", *limited, *words], cwd=r.home / "src/work/sub", env=r.env, text=True,
+                              capture_output=True, check=False, timeout=PATIENCE_S)
+    if os.geteuid() == 0 and subprocess.run("setpriv --bounding-set=-dac_override true", shell=True, check=False).returncode != 0:
+        raise Skipped("root cannot give up its right to enter all directories")
+    save(r, {"work/sub/a": 0o640})
+    done = push_locked_in()
+    assert done.returncode == 0 and modes(r) == {"a": "640"}, done
+    declare(r, "sub/a 600", "src/work")
+    assert "a: Permission denied" in push_locked_in().stderr, "its declarations are not passed over"
+
+
 def test_the_advice_has_a_limit(r):
     save(r, {str(i): 0o600 for i in range(42)})
     text = refused(r, "That leaves out 2 files", "src", "@", mask=0o077)
