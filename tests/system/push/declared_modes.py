@@ -283,6 +283,17 @@ def test_a_local_template_has_its_declared_mode(r):
     assert {path.name: path.stat().st_mode & 0o777 for path in r.dest.iterdir()} == {"a": 0o644, "db": 0o600, "run": 0o755}
 
 
+def test_render_takes_no_file_for_closed_because_of_the_umask(r):
+    """push closes no key for that either, so pull would accept these settings."""
+    def render(*options):
+        words = r.member.ctl_words("render", "--from", "src=/cfg", "--mode", "644", *options, "/cfg", "out")
+        return subprocess.run(words, cwd=r.home, env=r.env, umask=0o027, text=True, capture_output=True, check=False, timeout=PATIENCE_S)
+    save(r, {"a": 0o640, "db": 0o600})
+    assert '"/cfg/db": is closed' in render().stderr
+    assert render("--mode", "db=600").returncode == 0
+    assert (r.home / "out/a").stat().st_mode & 0o777 == 0o644
+
+
 if __name__ == "__main__":
     needs("git")
     os.umask(0o022)
