@@ -34,7 +34,7 @@ static enum exit_status ask_for_parent(struct source *source, const char *key,
     out->has_parent = f.code == V2_KEY_NOT_FOUND && span_eq(buf_as_span(&f.reason), span_of(key));
     if (rc == 0)
         event_reply_fini(&reply);
-    if (rc == 0 || f.code != 0)
+    if (rc == 0 || (f.code > 0 && f.code < V2_RAFT_INTERNAL))
         return EXIT_FINE;
     fail_explain(&f, e);
     return session_status_of(&f);
