@@ -159,8 +159,8 @@ def test_an_edit_by_hand_is_undone_as_advised():
         with m.watch(*REPORT, "--heartbeat", "100ms") as pull:
             m.reports(index)
             m.dest.write_text("by hand")
-            pull.says("changed by hand; the edit stays until")
-            wait_for(lambda: m.report()["error"].startswith("changed by hand; the edit stays until"), "the edit is not reported")
+            pull.says("changed by hand; an edit stays until")
+            wait_for(lambda: m.report()["error"].startswith("changed by hand; an edit stays until"), "the edit is not reported")
             said = m.ctl("rollout", status=5)
             assert (said.stdout + said.stderr).count("send SIGHUP") == 1
             assert content(m.dest) == b"by hand"

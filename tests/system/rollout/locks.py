@@ -88,7 +88,7 @@ def test_fix_goes_to_the_holder_first():
         assert site.loaded(other) == ["80", "82"]
 
 
-def test_broken_machine_in_its_one_attempt_fails_no_job():
+def test_broken_machine_in_its_one_attempt_condemns_no_change():
     with Member() as m, Site(m) as site:
         start_fleet(site, "a")
         # Once z is sick, its reload fails. The second one waits until it is released.
@@ -110,7 +110,8 @@ def test_broken_machine_in_its_one_attempt_fails_no_job():
         push.says("a waits for the lock %s, which z holds\n" % LOCK)
         site.release("z")
         assert push.ended() == 0 and "trying on z" not in push.text(), push.text()
-        site.ctl("rollout", "--change", str(m.node("/web/port")["modifiedIndex"]), "--wait", str(PATIENCE_S))
+        judged = site.ctl("rollout", "--change", str(m.node("/web/port")["modifiedIndex"]), "--wait", str(PATIENCE_S), status=5)
+        assert judged.stdout.splitlines()[0].endswith(" current"), "only z lacks the change"
 
 
 def test_live_data_that_keep_changing_do_not_hold_up_rollout():

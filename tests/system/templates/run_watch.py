@@ -121,7 +121,8 @@ def test_the_new_program_gets_the_newest_variables_but_waits_for_no_silent_serve
         client.says("[start", 2)
         assert events(client) == ["start 1", "term", "start 2"]
         client.kill()
-    with member() as m, Background([os.environ["COPSE"], "--endpoints", m.url, "run", "--watch", "/e", "--", "sh", "-c", script], cwd=m.dir) as client:
+    words = "--timeout", "10s", "run", "--watch", "/e", "--", "sh", "-c", script
+    with member() as m, Background([os.environ["COPSE"], "--endpoints", m.url, *words], cwd=m.dir) as client:
         client.says("[start 1]")
         m.put("/e/A", "2")
         client.says("[term]")
