@@ -9,7 +9,7 @@ from lib.member import Member, free_url
 from lib.procedure import Manual
 from system.alerts.helpers.certificate_files import Files
 from system.ui.browser import CTRL
-from system.ui.helpers.tab import Tab, main, put, retype, settle, sign_in
+from system.ui.helpers.tab import Tab, main, put, retype, settle, sign_in, undo
 
 
 def work(server, url):
@@ -28,9 +28,8 @@ def work(server, url):
         page.press("Enter", CTRL)
         assert settle(page) is None and server.get("/app/k") == "mine"
         page.wait_text("+ mine")
-        page.click("button.undo")
-        page.activate("dialog button.main")
-        assert settle(page) is None and server.get("/app/k") == "theirs"
+        undo(page, "Undo this change")
+        assert server.get("/app/k") == "theirs"
 
 
 def test_over_tls():

@@ -1,10 +1,10 @@
 /* One gesture is one step. The rest of a double click or of a held key must not
  * reach what its first part has opened. These listeners run before all others. */
+import {CONTROLS} from './redraw.js';
 
 const SECOND_CLICK_MS = 1000;
 const SECOND_CLICK_PIXELS = 4;
 const COMPOSING_KEY_CODE = 229; // Safari sends the last key without isComposing
-const CONTROLS = 'button, a, .row';
 
 let firstClick = null;
 let dropsClick = false;

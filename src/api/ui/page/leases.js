@@ -85,7 +85,7 @@ function drawHolder(key, holder, opened) {
 }
 
 /* For the panel and the editor of KEY. Empty unless it is held. */
-export const leaseSection = key => refreshedSection(async () => {
+export const leaseSection = key => refreshedSection('lease', async () => {
 	await refreshLeases();
 	return isHeld(key) && {lease: leaseOf(key), holder: await readHolder(key)};
 }, data => data && isHeld(key) && [el('p.ttl', ...drawHolder(key, data.holder, key),

@@ -1,5 +1,6 @@
 /* The members and what needs action, as GET /v2/status tells them. */
 import {byId, duration, el, json, size} from './base.js';
+import {redraw} from './redraw.js';
 
 const PATIENCE_MS = 5000; // a frozen server must not look healthy
 
@@ -15,7 +16,7 @@ const known = (value, format = String) => (value === null ? el('span.hint', 'unk
 function row(member) {
 	const {id, name, role, state, unreachableSeconds, memoryLimitBytes} = member;
 	const cell = (title, ...content) => el('td', {title}, ...content);
-	return el('tr',
+	return el('tr', {identity: id},
 		cell('Name', name || id, id === status.self && el('span.hint', ' (this one)')),
 		cell('Role', role === 'leader' ? el('b', role) : known(role)),
 		cell('State', el(state === 'up' ? 'span' : 'span.error', state, unreachableSeconds > 0 && ` for ${duration(unreachableSeconds)}`)),
@@ -26,22 +27,11 @@ function row(member) {
 		cell('Address', member.clientURLs?.join(' ')));
 }
 
-/* Text that has not changed stays, so that a remedy can be selected and copied. */
-function drawProblems(problems) {
-	const box = byId('problems');
-	while (box.children.length > problems.length) box.lastChild.remove();
-	problems.forEach(({message, remedy}, i) => {
-		const [what, , how] = (box.children[i] ?? box.appendChild(el('p', el('span.error'), el('br'), el('span')))).children;
-		what.textContent = message;
-		if (how.textContent !== remedy) how.textContent = remedy;
-	});
-}
-
 function drawMembers() {
 	const {verdict, healthy, up, total, members = [], problems = []} = status ?? {};
-	byId('count').textContent = verdict ? `${up} of ${total}` : 'unknown';
+	redraw(byId('count'), verdict ? `${up} of ${total}` : 'unknown');
 	byId('health').className = healthy ? '' : 'error';
-	byId('verdict').textContent = verdict ?? 'The state of the members is unknown.';
-	byId('member-rows').replaceChildren(...members.map(row));
-	drawProblems(problems);
+	redraw(byId('verdict'), verdict ?? 'The state of the members is unknown.');
+	redraw(byId('member-rows'), ...members.map(row));
+	redraw(byId('problems'), ...problems.map(({message, remedy}) => el('p', el('span.error', message), el('br'), el('span', remedy))));
 }

@@ -12,7 +12,7 @@ const rowsOf = machines => machines.map(machine =>
 
 const drawTable = (rows, most, from) => [
 	el('table', el('tr', el('th', 'Machine'), el('th', 'Index'), el('th', 'State')),
-		...rows.slice(0, most).map(row => el('tr', el('td', row.name), el('td', String(row.index)),
+		...rows.slice(0, most).map(row => el('tr', {identity: row.name}, el('td', row.name), el('td', String(row.index)),
 			el('td', stateOf(row, row.reason && `: ${row.reason}`), ...row.notes.map(note => el('span.hint', ` (${note})`)))))),
 	el('p', el('a', {href: `#machines${encodeURI(from)}`}, rows.length > most ? `${rows.length - most} more in Machines` : 'Show in Machines'))];
 
@@ -22,7 +22,7 @@ async function holdsReports(dir) {
 }
 
 /* Empty unless DIR has a report. */
-export const rolloutSection = dir => refreshedSection(async () => {
+export const rolloutSection = dir => refreshedSection(dir, async () => {
 	const machines = await holdsReports(dir) && await readMachines(dir.key) || [];
 	return rowsOf(machines.some(machine => machine.report) ? machines : []);
 }, rows => rows.length > 0 && [el('h2', `Rollout: ${rows.filter(row => row.state === 'current').length} of ${rows.length} current`),
@@ -39,7 +39,7 @@ async function readPullers(key) {
 }
 
 /* Empty unless a machine pulls KEY. IS_BRIEF leaves out the table. */
-export const pullersSection = (key, isBrief) => refreshedSection(() => readPullers(key),
+export const pullersSection = (key, isBrief) => refreshedSection('pullers', () => readPullers(key),
 	rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)),
 		...isBrief ? [] : drawTable(rows, PULLERS_SHOWN, directory)]);
 

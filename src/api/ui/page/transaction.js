@@ -1,6 +1,7 @@
 /* One transaction in the history of a key, with the ways back that the server offers for it. */
 import {actionButton, el, json} from './base.js';
 import {changesContent, drawEffect, hasTtl, summary} from './change.js';
+import {lasting, redraw} from './redraw.js';
 import {mayWriteInside} from './rights.js';
 import {findWholeChange, historyOf, indexOf, isClaimKey, isRefusal, mayUndo, readPlan, readUndoPlan, rollBack} from './rollback.js';
 import {markPlace} from './running.js';
@@ -9,7 +10,7 @@ import {isRemoval, isWithin, readFacts} from './tree.js';
 const MORE_CHANGES = 100; // of one transaction, at a time
 
 const origin = (change, index) => [`index ${index}`, new Date(change.time).toLocaleString(), change.user].filter(Boolean).join(' · ');
-export const readChanges = (key, before, limit) => json(`${historyOf(key)}?hidden&limit=${limit}&before=${before}`, {quiet: true});
+const readChanges = (key, before, limit) => json(`${historyOf(key)}?hidden&limit=${limit}&before=${before}`, {quiet: true});
 
 function explain({message, conflicts}) {
 	if (!conflicts) return [message];
@@ -26,16 +27,20 @@ function explainNoUndo(error, changes, last) {
 
 let isChecking = false;
 
-/* Only the server knows whether it can undo a change, so each Undo appears after its check(). So does a way back that a TTL may bar.
+/* First comes what the user has opened and cannot use yet, then what is new, and then what has waited longest. */
+const rankOf = ({isKept, checkedAt}) => checkedAt ?? (isKept ? -2 : -1);
+
+/* Only the server knows whether a way back works, so each is offered after a check, which is repeated after later changes.
  * One check runs at a time, to leave the browser's few connections to the user. If the server cannot tell, all the others are offered too,
  * and a click explains the trouble. */
 export async function checkOffers() {
 	if (isChecking) return;
 	isChecking = true;
 	let isAnswering = true;
-	for (let offer; !document.hidden && (offer = document.querySelector('button.unchecked'));) {
-		if (isAnswering) isAnswering = await offer.check().then(() => true, () => false);
-		offer.className = offer.kind;
+	while (!document.hidden) {
+		const [next] = [...document.querySelectorAll('.unchecked')].map(element => element.transaction).sort((a, b) => rankOf(a) - rankOf(b));
+		if (!next) break;
+		isAnswering = await next.check(isAnswering);
 	}
 	isChecking = false;
 }
@@ -43,60 +48,111 @@ export async function checkOffers() {
 /* The claims of workers would bury the jobs of a queue. OPENED is the key of the panel. */
 const isShown = ({node}, opened) => !isClaimKey(node.key) || node.key === opened;
 
-/* CHANGES, newest first, are those of one transaction that are read so far. With IS_CUT, there may be more. LATER are the changes above it. */
-export function drawTransaction(key, rules, changes, isCut, later) {
-	const [newest] = changes, last = newest.last ?? indexOf(newest), failure = el('div.error', {role: 'alert'});
-	const scope = rules.find(rule => isWithin(rule.key, key) && isWithin(newest.node.key, rule.key))?.key ?? key;
-	/* The rollback of a directory leaves a value with a TTL alone, so to bring back such a NODE, the page names its key. */
-	const scopeFor = node => (newest.txn === last && node?.expiration && !node.dir && mayUndo(node.key) ? node.key : scope);
-	const isReplaced = later.some(change => change.node.key === newest.node.key);
-	const undoScope = scopeFor(newest.prevNode), restoreScope = isReplaced ? scopeFor(newest.node) : scope;
-	const button = (kind, text, act, check) => Object.assign(actionButton(check ? 'unchecked' : kind, text, () => {
-		failure.replaceChildren();
-		return act().catch(error => failure.replaceChildren(...explain(error)));
-	}), {kind, check});
-	const readOn = async () => {
-		const page = await readChanges(key, indexOf(changes.at(-1)), MORE_CHANGES), same = page.changes.filter(change => change.txn === newest.txn);
-		element.replaceWith(drawTransaction(key, rules, changes.concat(same), page.more && same.length === page.changes.length, later));
-		checkOffers();
-	};
-	const shown = changes.filter(change => isShown(change, key));
-	if (shown.length === 0) return '';
-	const hasMore = isCut && indexOf(changes.at(-1)) > newest.txn, onlyRemoves = !hasMore && changes.every(isRemoval);
-	const isExpiry = newest.action === 'expire'; // the server undoes no expiry
-	const since = later.filter(change => isShown(change, key) && (isWithin(change.node.key, restoreScope) || isWithin(restoreScope, change.node.key)));
+/* For catch(): the error if the server has refused the rollback. */
+function ifRefused(error) {
+	if (!isRefusal(error)) throw error;
+	return error;
+}
 
-	const askToUndo = async () => {
-		const isStillHere = markPlace(), {whole, oldName} = await findWholeChange(undoScope, rules, changes, last);
+/* CHANGES, newest first, are those of one transaction that are read so far. With IS_CUT, there may be more.
+ * The result has the `element`, which is false if there is nothing to show. The caller must call update() before it shows that. */
+export function newTransaction(key, changes, isCut) {
+	const [newest] = changes, last = newest.last ?? indexOf(newest);
+	const line = el('div.line'), failure = el('div.error', {role: 'alert'}), effects = el('div');
+	const element = lasting(el('div.transaction', line, el('p.message', newest.message), failure, effects));
+	const transaction = element.transaction = {element: changes.some(change => isShown(change, key)) && element, changes, update, check};
+	const hasMore = () => isCut && indexOf(transaction.changes.at(-1)) > newest.txn;
+	let rules, undoScope, restoreScope;
+	let offersUndo, offersRestore; // as far as the page can tell by itself
+	let verdicts = null; // of the server: `undo` has a `text` or a `refusal`, and `canRestore` is a boolean
+	let state = ''; // all that the verdicts depend on
+
+	/* LATER are the changes above this transaction, newest first. */
+	function update(newRules, later) {
+		rules = newRules;
+		const scope = rules.find(rule => isWithin(rule.key, key) && isWithin(newest.node.key, rule.key))?.key ?? key;
+		/* The rollback of a directory leaves a value with a TTL alone, so to bring back such a NODE, the page names its key. */
+		const scopeFor = node => (newest.txn === last && node?.expiration && !node.dir && mayUndo(node.key) ? node.key : scope);
+		undoScope = scopeFor(newest.prevNode);
+		restoreScope = later.some(change => change.node.key === newest.node.key) ? scopeFor(newest.node) : scope;
+		offersUndo = mayWriteInside(undoScope) && newest.action !== 'expire'; // the server undoes no expiry
+		offersRestore = mayWriteInside(restoreScope) &&
+			later.some(change => isShown(change, key) && (isWithin(change.node.key, restoreScope) || isWithin(restoreScope, change.node.key)));
+		const now = JSON.stringify([undoScope, restoreScope, offersUndo, offersRestore, later[0]?.txn]);
+		if (now !== state) element.classList.add('unchecked');
+		state = now;
+		drawLine();
+	}
+
+	async function checkUndo() {
+		if (verdicts?.undo.refusal?.conflicts) return verdicts.undo; // a later change stays in the way
+		const {whole, oldName} = await findWholeChange(undoScope, rules, transaction.changes, last);
+		if (whole !== undoScope) return {text: oldName ? 'Undo this rename' : `Undo the whole change${whole === '/' ? '' : ` of ${whole}`}`};
+		return {text: oldName && 'Undo this rename', refusal: await readUndoPlan(undoScope, last).then(() => null, ifRefused)};
+	}
+
+	async function checkRestore() {
+		const plan = await readPlan(`${historyOf(restoreScope)}?to=${last}&keys`, {quiet: true}).catch(ifRefused);
+		return plan.written + plan.deleted > 0;
+	}
+
+	/* Asks the server if IS_ANSWERING, and returns whether it has answered. */
+	async function check(isAnswering) {
+		const checked = state;
+		const ask = async () => ({undo: offersUndo ? await checkUndo() : {}, canRestore: offersRestore && !document.hidden && await checkRestore()});
+		const answer = isAnswering && await ask().catch(() => null);
+		if (document.hidden) return true;
+		verdicts = answer || {undo: verdicts?.undo ?? {}, canRestore: true};
+		transaction.checkedAt = performance.now();
+		element.classList.toggle('unchecked', state !== checked);
+		drawLine();
+		return Boolean(answer);
+	}
+
+	async function askToUndo() {
+		const isStillHere = markPlace(), {whole, oldName} = await findWholeChange(undoScope, rules, transaction.changes, last);
 		const what = oldName ? `rename of ${oldName}` : whole === '/' ? 'change' : `change of ${whole}`;
 		const isDone = isStillHere() && await rollBack(key, whole, {query: `change=${last}`, to: newest.txn - 1,
 			question: `Undo the ${what} at index ${last}, and keep later changes?`, verb: 'Undo', undoesMove: Boolean(oldName)});
 		if (isDone && oldName && !await readFacts(key) && isStillHere()) location.hash = encodeURI(oldName);
-	};
-	const undo = button('undo', onlyRemoves ? 'Undo this deletion' : 'Undo this change', askToUndo, async () => {
-		const {whole, oldName} = await findWholeChange(undoScope, rules, changes, last);
-		if (oldName) undo.textContent = 'Undo this rename';
-		else if (whole !== undoScope) undo.textContent = `Undo the whole change${whole === '/' ? '' : ` of ${whole}`}`;
-		if (whole !== undoScope) return;
-		await readUndoPlan(undoScope, last).catch(error => {
-			if (!isRefusal(error)) throw error;
-			undo.replaceWith(el('span.hint.no-undo', {title: error.message}, explainNoUndo(error, changes, last)));
+	}
+
+	function askToRestore() {
+		const question = `Restore ${restoreScope} to what it was at index ${last}?`;
+		return rollBack(key, restoreScope, {query: `to=${last}`, to: last, question, verb: 'Restore'});
+	}
+
+	async function readOn() {
+		const page = await readChanges(key, indexOf(transaction.changes.at(-1)), MORE_CHANGES);
+		const same = page.changes.filter(change => change.txn === newest.txn);
+		transaction.changes = transaction.changes.concat(same);
+		isCut = page.more && same.length === page.changes.length;
+		drawEffects();
+		drawLine();
+	}
+
+	function button(kind, text, act) {
+		return actionButton(kind, text, () => {
+			failure.replaceChildren();
+			return act().catch(error => failure.replaceChildren(...explain(error)));
 		});
-	});
+	}
 
-	const askToRestore = () => rollBack(key, restoreScope,
-		{query: `to=${last}`, to: last, question: `Restore ${restoreScope} to what it was at index ${last}?`, verb: 'Restore'});
-	const checkRestore = async () => {
-		const plan = await readPlan(`${historyOf(restoreScope)}?to=${last}&keys`, {quiet: true});
-		if (plan.written + plan.deleted === 0) restore.remove();
-	};
-	const restore = button('restore', onlyRemoves ? 'Go back to just after this deletion' : 'Go back to this version', askToRestore,
-		(hasTtl(newest) || since.every(hasTtl)) && checkRestore);
+	function drawLine() {
+		const onlyRemoves = !hasMore() && transaction.changes.every(isRemoval), {text, refusal} = verdicts?.undo ?? {};
+		const undo = refusal ? el('span.hint.no-undo', {title: refusal.message}, explainNoUndo(refusal, transaction.changes, last))
+			: button(verdicts ? 'undo' : 'pending', text || (onlyRemoves ? 'Undo this deletion' : 'Undo this change'), askToUndo);
+		const restore = (!verdicts || verdicts.canRestore) &&
+			button(verdicts ? 'restore' : 'pending', onlyRemoves ? 'Go back to just after this deletion' : 'Go back to this version', askToRestore);
+		redraw(line, el('span.hint', origin(newest, last)), offersUndo && undo, offersRestore && restore);
+	}
 
-	const element = el('div.transaction',
-		el('div.line', el('span.hint', origin(newest, last)),
-			mayWriteInside(undoScope) && !isExpiry && undo, mayWriteInside(restoreScope) && since.length > 0 && restore),
-		el('p.message', newest.message), failure,
-		hasMore && button('rest', 'More keys of this change', readOn), ...shown.toReversed().map(change => drawEffect(change, key)));
-	return element;
+	function drawEffects() {
+		const shown = transaction.changes.filter(change => isShown(change, key)).toReversed();
+		redraw(effects, hasMore() && button('rest', 'More keys of this change', readOn),
+			...shown.map(change => Object.assign(drawEffect(change, key), {identity: change})));
+	}
+
+	drawEffects();
+	return transaction;
 }

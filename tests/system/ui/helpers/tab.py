@@ -101,7 +101,7 @@ def final_offers(page):
 
 def undo(page, offer):
     """Undoes the newest change, once its button begins with OFFER."""
-    page.wait("document.querySelector('.transaction :is(.undo, .no-undo, .unchecked)')?.matches('.undo') && %s.startsWith(%r)" % (UNDO_OFFERS, offer))
+    page.wait("document.querySelector('.transaction :is(.undo, .no-undo, .pending)')?.matches('.undo') && %s.startsWith(%r)" % (UNDO_OFFERS, offer))
     page.activate("button.undo")
     page.activate("dialog button.main")
     assert settle(page) is None

@@ -1,0 +1,119 @@
+#!/usr/bin/env python3
+# suites: slow
+"""live.py [TEST...] - the web page follows the server, and keeps what is open, pressed, focused or selected meanwhile."""
+import sys
+
+from lib.member import Member
+from system.ui.helpers.machine_reports import report, store
+from system.ui.helpers.tab import Tab, go, look_at, main, put, says, settle
+
+TRANSACTIONS = "document.querySelectorAll('.transaction').length"
+
+
+def beat(server, page, first, count):
+    """Writes a heartbeat COUNT times, and waits until History has the last."""
+    for n in range(first, first + count):
+        put(server, "/app/beat", "beat %d." % n, ttl=3600)
+    page.wait("document.querySelector('.transaction')?.textContent.includes('+ beat %d.')" % n)
+
+
+def click_slowly(page, selector, meanwhile):
+    """Calls MEANWHILE between the two halves of a click."""
+    page.wait("!!document.querySelector(%r) && !document.querySelector('.unchecked')" % selector)
+    box = page.run("(e => (e.scrollIntoView({block: 'nearest'}), e.getBoundingClientRect().toJSON()))(document.querySelector(%r))" % selector)
+    point = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2, "button": "left", "clickCount": 1}
+    page.command("Input.dispatchMouseEvent", type="mousePressed", **point)
+    meanwhile()
+    page.command("Input.dispatchMouseEvent", type="mouseReleased", **point)
+
+
+def write_and_draw(server, page, key, value):
+    """Returns when the page has done all that it does for this write."""
+    put(server, key, value)
+    page.wait("import('./tree.js').then(tree => tree.find(%r)?.value === %r)" % (key, value))
+    page.run("import('./keys.js').then(keys => (keys.countDown(), keys.refreshPanel()))")
+
+
+def test_older_changes_stay_open_beside_a_heartbeat():
+    with Member() as server:
+        for value in "good", "bad":
+            put(server, "/app/port", value)
+        with Tab(server, "#/app") as page:
+            beat(server, page, 0, 25)
+            assert page.run(TRANSACTIONS) == 20
+            page.activate("button.older")
+            page.wait("!document.querySelector('.unchecked') && %s === 27" % TRANSACTIONS)
+            page.run("document.querySelector('.transaction:nth-last-child(2) .undo').focus()")
+            beat(server, page, 25, 3)
+            assert page.run(TRANSACTIONS) == 30 and not page.run("!!document.querySelector('.between, .older')")
+            beat(server, page, 28, 30)
+            assert page.run(TRANSACTIONS) == 47
+            look_at(page, "gap")
+            page.activate("button.between")
+            page.wait("%s === 60 && !document.querySelector('.between, .older')" % TRANSACTIONS)
+            page.press("Enter")
+            says(page, "dialog", "change /app/port")
+            page.activate("dialog button.main")
+            assert settle(page) is None and server.get("/app/port") == "good"
+            server.ctl("history", "--off", "/")
+            page.wait(TRANSACTIONS + " === 0")
+
+
+def test_a_click_outlasts_a_write():
+    with Member() as server:
+        put(server, "/app/counter", "0")
+        put(server, "/app/z", "0")
+        with Tab(server, "#/app/counter") as page:
+            click_slowly(page, "button.edit", lambda: write_and_draw(server, page, "/app/counter", "1"))
+            page.wait("document.activeElement.matches('textarea')")
+            page.press("Escape")
+            click_slowly(page, "[id='row/app/z']", lambda: write_and_draw(server, page, "/app/moves-the-row", "1"))
+            says(page, ".heading", "/app/z")
+            says(page, "#rows", "moves-the-row")
+            go(page, "/app")
+            page.wait_text("created /app/moves-the-row")
+            click_slowly(page, "button.undo", lambda: write_and_draw(server, page, "/app/moves-the-button", "1"))
+            says(page, "dialog", "delete /app/moves-the-row")
+
+
+def test_the_panel_of_a_busy_key_keeps_its_state():
+    lines = "\n".join(map(str, range(200)))
+    with Member() as server:
+        for n in range(25):
+            put(server, "/k", "%d\n%s" % (n, lines))
+        with Tab(server, "#/k") as page:
+            page.activate("button.older")
+            page.wait(TRANSACTIONS + " === 25")
+            page.run("document.querySelector('pre.value').scrollTop = 500; document.querySelector('button.edit').focus()")
+            write_and_draw(server, page, "/k", "new\n" + lines)
+            page.wait(TRANSACTIONS + " === 26")
+            assert page.run("document.querySelector('pre.value').scrollTop") == 500
+            page.press("Enter")
+            assert page.wait("document.querySelector('textarea')?.value") == "new\n" + lines
+
+
+def test_a_row_of_a_table_keeps_its_focus_and_its_selection():
+    with Member() as server:
+        put(server, "/app/m", "1")
+        fine = report(server, "/app/m")
+        store(server, {"web1": fine, "web2": fine})
+        with Tab(server, "#/app") as page:
+            page.wait("(link => (link?.focus(), !!link))(document.querySelector('.values a'))")
+            write_and_draw(server, page, "/app/a", "1")
+            page.press("Enter")
+            page.wait("location.hash === '#/app/m'")
+            go(page, "machines")
+            page.wait_text("2 machines: 2 current")
+            page.run("getSelection().selectAllChildren(document.querySelector('#machine-rows tr:last-child td'))")
+            store(server, {"web0": fine})
+            page.wait_text("3 machines: 3 current")
+            assert page.run("String(getSelection())") == "web2"
+            go(page, "members")
+            page.wait("!document.getElementById('members').hidden && !!document.querySelector('#member-rows td')")
+            page.run("getSelection().selectAllChildren(document.querySelector('#member-rows [title=Address]'))")
+            address = page.run("String(getSelection())")
+            assert page.run("import('./members.js').then(members => members.readStatus()).then(() => String(getSelection()))") == address != ""
+
+
+if __name__ == "__main__":
+    sys.exit(main())
