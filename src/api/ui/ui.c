@@ -36,7 +36,7 @@
     X(ui_text_area_js, "text_area.js", API_TYPE_PAGE_SCRIPT)                                       \
     X(ui_whole_tree_js, "whole_tree.js", API_TYPE_PAGE_SCRIPT)                                     \
     X(ui_change_js, "change.js", API_TYPE_PAGE_SCRIPT)                                             \
-    X(ui_newest_js, "newest.js", API_TYPE_PAGE_SCRIPT)                                             \
+    X(ui_last_write_js, "last_write.js", API_TYPE_PAGE_SCRIPT)                                     \
     X(ui_rollback_js, "rollback.js", API_TYPE_PAGE_SCRIPT)                                         \
     X(ui_transaction_js, "transaction.js", API_TYPE_PAGE_SCRIPT)                                   \
     X(ui_redraw_js, "redraw.js", API_TYPE_PAGE_SCRIPT)                                             \

@@ -140,6 +140,32 @@ def test_the_table_is_sorted_by_the_last_write_of_all_keys():
             has_names(page, "a", "beat", "k000")
 
 
+def test_the_oldest_key_is_found_in_few_requests():
+    """A small directory comes with its values. Of a large one, the page reads only those that it shows."""
+    for opened, large, reads in ("/", "", 0), ("/hosts", "x" * 500000, 60):
+        with Member() as server:
+            put(server, "/hosts/30/seen", "the oldest")
+            put(server, "/hosts/large", large)
+            then = [{"action": "set", "key": "/hosts/%02d/seen" % n, "value": "at %d" % n} for n in range(59) if n != 30]
+            assert server.ask("POST", "/v2/txn", {"then": then}).status == 200
+            prefix = "hosts/" if opened == "/" else ""
+            with Tab(server, "#" + opened) as page:
+                page.click("button.sort")
+                page.wait_text("This table has the 50 newest of 60 keys.")
+                has_names(page, prefix + "58/seen")
+                page.click("button.reverse")
+                page.wait_text("This table has the 50 oldest of 60 keys.")
+                has_names(page, prefix + "30/seen", prefix + "large", prefix + "00/seen")
+                assert page.run(COLUMN % 2)[:3] == ["the oldest", "long or binary" if large else "empty", "at 0"]
+                assert "the oldest" not in page.text()
+                look_at(page, "oldest-first")
+                put(server, "/hosts/00/seen", "again")
+                has_names(page, prefix + "30/seen", prefix + "large", prefix + "01/seen")
+                assert sum("?raw" in address for address in page.addresses) == reads
+                page.click("button.reverse")
+                has_names(page, prefix + "00/seen", prefix + "58/seen")
+
+
 def test_too_many_keys_are_left_to_the_command():
     with Member() as server:
         for first in range(0, 20000, 4000):
