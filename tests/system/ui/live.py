@@ -115,5 +115,18 @@ def test_a_row_of_a_table_keeps_its_focus_and_its_selection():
             assert page.run("import('./members.js').then(members => members.readStatus()).then(() => String(getSelection()))") == address != ""
 
 
+def test_a_refreshed_ttl_is_shown():
+    """A refresh is no event. It can shorten a TTL, and give one to a key or directory that had none."""
+    with Member() as server:
+        for key in "/app/a", "/app/b", "/app/c", "/app/d/k":
+            put(server, key, "1", **{"ttl": 3 * 86400} if key < "/app/c" else {})
+        with Tab(server, "#/app/a") as page:
+            says(page, ".expiry", "expires in 2 d 23 h")
+            for key, fields in ("a", "ttl=7100"), ("c", "ttl=7100"), ("d", "ttl=7100&dir=true"), ("b", "ttl=700000"):
+                assert server.ask("PUT", "/v2/keys/app/" + key, "refresh=true&prevExist=true&" + fields).status == 200
+            page.wait("[...document.querySelectorAll('.row .ttl')].map(e => e.textContent.slice(0, 3)).join() === ',1 h,8 d,1 h,1 h'")
+            says(page, ".expiry", "expires in 1 h")
+
+
 if __name__ == "__main__":
     sys.exit(main())
