@@ -6,7 +6,7 @@ import sys
 
 from lib.member import Member
 from system.ui.browser import CTRL
-from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, settle, sign_in
+from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, settle, sign_in, undo
 
 DOTS = "[...document.querySelectorAll(%r)].map(e => getComputedStyle(e, '::after').content.includes('•'))"
 SWITCHES = "[...document.querySelectorAll('.values-switch')].filter(e => e.checkVisibility()).map(e => e.textContent)"
@@ -167,8 +167,36 @@ def test_enter_after_a_search_opens_its_hit_and_no_earlier_key():
             is_at("/other/deep/mail", "c")
             search("db", "Enter", "Enter")
             is_at("/db1", "")
+            search("db", "Enter", "Enter")  # the chosen key is among the hits
+            page.run("import('./keys.js').then(keys => keys.readHits()).then(() => {})")
+            is_at("/db1", "")
             page.press("Enter")
             is_at("/db1", "a")
+
+
+def test_rename_and_duplicate_keep_a_value_as_it_was_shown():
+    def arrive(key, seen):
+        page.wait("document.querySelector('.heading h1')?.textContent === %r && !!document.querySelector('.transaction')" % key)
+        assert secrets(page) == seen
+
+    def copy(action, target, seen):
+        page.click("button." + action)
+        retype(page, "dialog input", target)
+        page.press("Enter")
+        arrive(target, seen)
+
+    with Member() as server:
+        put(server, "/one", "secret-a")
+        with Tab(server) as page:
+            page.wait("!!document.querySelector('.row')")
+            page.press("ArrowDown")
+            arrive("/one", "")
+            copy("duplicate", "/two", "")
+            copy("rename", "/three", "")
+            undo(page, "Undo this rename")
+            arrive("/two", "")
+            page.click("pre.value")
+            copy("rename", "/four", "a")
 
 
 def test_a_phone_offers_the_value_of_the_only_readable_key():

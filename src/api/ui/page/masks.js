@@ -21,6 +21,13 @@ export function landOn(key) {
 	history.replaceState('landed', '', `#${encodeURI(key)}`);
 }
 
+/* Goes to KEY as the result of an action, such as a rename. That is not opening it, so a masked value stays masked. */
+export function leadTo(key) {
+	const {state} = history;
+	location.hash = encodeURI(key);
+	history.replaceState(state, '');
+}
+
 /* Returns whether that uncovers the value. */
 export function openLanded() {
 	const wasMasked = classList.contains('landed') && areHidden();

@@ -1,6 +1,7 @@
 /* One transaction in the history of a key, with the ways back that the server offers for it. */
 import {actionButton, el, json} from './base.js';
 import {changesContent, drawEffect, hasTtl, summary} from './change.js';
+import {leadTo} from './masks.js';
 import {lasting, redraw} from './redraw.js';
 import {mayWriteInside} from './rights.js';
 import {findWholeChange, historyOf, indexOf, isClaimKey, isRefusal, mayUndo, readPlan, readUndoPlan, rollBack} from './rollback.js';
@@ -114,7 +115,7 @@ export function newTransaction(key, changes, isCut) {
 		const what = oldName ? `rename of ${oldName}` : whole === '/' ? 'change' : `change of ${whole}`;
 		const isDone = isStillHere() && await rollBack(key, whole, {query: `change=${last}`, to: newest.txn - 1,
 			question: `Undo the ${what} at index ${last}, and keep later changes?`, verb: 'Undo', undoesMove: Boolean(oldName)});
-		if (isDone && oldName && !await readFacts(key) && isStillHere()) location.hash = encodeURI(oldName);
+		if (isDone && oldName && !await readFacts(key) && isStillHere()) leadTo(oldName);
 	}
 
 	function askToRestore() {
