@@ -7,6 +7,8 @@ from lib.member import Member
 from system.ui.browser import CTRL
 from system.ui.helpers.tab import Tab, look_at, main, put, retype, says, settle, sign_in, undo
 
+ENDED = "The login of ann has ended. Log in again."
+
 
 def log_in(page, user):
     page.wait_text("Log in to this server.")
@@ -65,6 +67,59 @@ def test_the_header_offers_a_login_once_authentication_is_enabled():
             assert "Log in" not in page.text()
             server.enable_accounts(guest=guest)
             says(page, "header", "Log in")
+
+
+def end_login(server, page):
+    """Changes the password of ann, and dismisses the login that the page then asks for."""
+    server.change_accounts("users/ann", {"user": "ann", "password": "newpw"}, "root:rootpw")
+    page.wait("import('./tree.js').then(({top}) => top.children?.size === 0)")  # as a guest sees it
+    dismiss_login(page)
+
+
+def dismiss_login(page):
+    page.activate("dialog:has([type=password]) .cancel")
+    page.wait("!document.querySelector('[type=password]')")
+
+
+def log_in_again(page):
+    page.wait("document.activeElement.placeholder === 'User'")
+    sign_in(page, "ann", "newpw")
+    page.wait("!document.querySelector('[type=password]')")
+
+
+def test_a_write_after_an_ended_login_asks_for_the_login():
+    def save():
+        page.click("button.edit")
+        retype(page, "textarea", "mine")
+        put(server, "/app/d/k", "theirs")
+        return ".editor button.main", "Not saved. " + ENDED, "Not saved. Somebody changed this key while you were editing."
+
+    def rename():
+        page.click("button.rename")
+        retype(page, "dialog input", "/app/new")
+        return "dialog button.main", ENDED, None
+
+    def delete():
+        page.click("button.danger")
+        retype(page, "dialog input", "d")
+        return "dialog button.danger", ENDED, None
+
+    for opened, begin in ("/app/d/k", save), ("/app/d/k", rename), ("/app/d", delete):
+        with Member() as server:
+            put(server, "/app/d/k", "1")
+            server.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+            with Tab(server, "#" + opened) as page:
+                log_in(page, "ann")
+                page.wait("!document.getElementById('live').hidden")
+                button, refusal, outcome = begin()
+                end_login(server, page)
+                page.activate(button)
+                dismiss_login(page)
+                assert settle(page) == refusal and server.node("/app/d/k")
+                page.activate(button)
+                log_in_again(page)
+                said = settle(page)
+                assert said.startswith(outcome) if outcome else said is None and server.node("/app/d/k") is None
 
 
 def test_refusals_have_plain_words():

@@ -1,6 +1,6 @@
 /* Consent has its own button, and covers only what was shown. */
 import {ask, count, el, isSame, readValue} from './base.js';
-import {readable} from './rights.js';
+import {readable, settleRights} from './rights.js';
 import {readDirectoryFacts} from './whole_tree.js';
 
 /* Cancel has the focus, because the user may still be typing. */
@@ -13,14 +13,16 @@ export function confirmed(question, verb, ...fields) {
 /* Calls WRITE with a condition for its request, if KEY still has one of the values
  * in SEEN, where null is a missing key. Otherwise the error has the value as `now`, if the user may read it. */
 export async function writeIfUnchanged(key, seen, write) {
+	await settleRights(key);
 	const now = readable(key) ? await readValue(key) : seen[0];
 	if (!seen.some(value => isSame(now, value))) {
 		const text = seen[0] ? `Somebody has ${now ? 'changed' : 'deleted'} this key. Look at it again first.`
 			: 'This key already exists.';
 		throw Object.assign(new Error(text), {now});
 	}
-	return write(now ? {prevIndex: now.index} : {prevExist: false}).catch(error => {
+	return write(now ? {prevIndex: now.index} : {prevExist: false}).catch(async error => {
 		if (error.status !== 412 && error.code !== 100) throw error;
+		await settleRights(key); // the write may have asked for a login
 		if (!readable(key)) throw new Error(`${now ? 'Somebody has changed this key' : 'This key already exists'}, and you may not read it. To replace it, use copse set.`);
 		return writeIfUnchanged(key, seen, write); // somebody was faster
 	});
@@ -28,6 +30,8 @@ export async function writeIfUnchanged(key, seen, write) {
 
 /* SEEN is a result of readDirectoryFacts. The tree index would also change with each heartbeat. */
 export async function checkDirectory(seen) {
+	await settleRights(seen.key);
+	if (!readable(seen.key)) throw new Error('You may not read this directory any more.');
 	const now = await readDirectoryFacts(seen.key, '&quorum=true');
 	if (now?.createdIndex !== seen.createdIndex) {
 		throw new Error(`Somebody has ${now ? 'replaced' : 'deleted'} this directory. Cancel, and look again.`);
