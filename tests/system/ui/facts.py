@@ -5,6 +5,7 @@ import pathlib
 import shlex
 import subprocess
 import sys
+import urllib.parse
 
 from lib.harness import wait_for
 from lib.member import Member, NamedEtcd
@@ -112,6 +113,22 @@ def test_a_download_keeps_the_mode_or_says_how():
             path = download(server, page, "my key")
             subprocess.run(shlex.split(page.wait("document.querySelector('dialog .command')?.textContent")), cwd=path.parent, check=True)
             assert path.stat().st_mode & 0o777 == 0o600
+
+
+def test_the_chmod_names_the_file_that_the_browser_has_saved():
+    names = {".env": "env", "a:b?.conf": "a_b_.conf", "~a%41. ": "_a_41", "-é.txt": "-é.txt"}
+    with Member() as server:
+        for name in names:
+            put(server, "/" + name, "1", mode="600")
+        with Tab(server) as page:
+            for name, saved in names.items():
+                go(page, urllib.parse.quote("/" + name))
+                page.wait("document.querySelector('.heading h1')?.textContent === %r" % ("/" + name))
+                path = download(server, page, saved)
+                subprocess.run(shlex.split(page.wait("document.querySelector('dialog .command')?.textContent")), cwd=path.parent, check=True)
+                assert path.stat().st_mode & 0o777 == 0o600
+                page.activate("dialog .cancel")
+                settle(page)
 
 
 def has_names(page, *names):
