@@ -42,6 +42,60 @@ def test_a_deleted_key_with_a_ttl_comes_back_as_promised():
             assert (server.get("/app/sale"), hours_of(server, "/app/sale")) == ("on", 5)
 
 
+def test_a_key_with_a_ttl_has_its_own_undo_after_its_directory_is_deleted():
+    with Member() as server:
+        put(server, "/app/sale", "on", ttl=5 * HOUR)
+        put(server, "/app/port", "80")
+        with Tab(server, "#/app") as page:
+            page.click("button.danger")
+            says(page, "dialog", "A key with a TTL has an undo of its own")
+            look_at(page, "delete-ttl")
+            page.type("app")
+            page.press("Enter")
+            assert settle(page) is None
+            for key in "/app/sale", "/app":
+                go(page, key)
+                page.wait("document.querySelector('#panel h1')?.textContent.replace(/\\/$/, '') === %r" % key)
+                page.wait("!!document.querySelector('.transaction') && !document.querySelector('.unchecked')")
+                page.activate("button.undo")
+                page.activate("dialog button.main")
+                assert settle(page) is None and (server.get("/app/sale"), hours_of(server, "/app/sale")) == ("on", 5)
+                assert bool(server.node("/app/port")) == (key == "/app")
+
+
+def test_no_way_back_is_offered_for_a_lock_or_in_a_directory_with_a_ttl():
+    with Member() as server:
+        for _ in range(2):
+            server.ctl("lock", "/locks/deploy", "--", "true")
+        server.ctl("mkdir", "--ttl", "1h", "/brief")
+        for key in "/brief/k", "/lasting/k":
+            for value in "12":
+                put(server, key, value)
+        with Tab(server, "#members") as page:
+            for key, transactions, offers in ("/locks/deploy", 4, 0), ("/brief/k", 2, 0), ("/lasting/k", 2, 1):
+                go(page, key)
+                says(page, "#panel h1", key)
+                wait_for_checks(page, transactions)
+                assert page.run("document.querySelectorAll('.restore').length") == offers
+
+
+def test_a_new_rule_does_not_claim_an_earlier_deletion():
+    notes = "[...document.querySelectorAll('.reach')].map(e => e.textContent.includes('remembered for an hour at most')).join()"
+    with Member() as server:
+        for key in "/app/a", "/app/b":
+            put(server, key, "1")
+        server.ctl("rm", "/app/a")
+        with Tab(server, "#/app") as page:
+            page.wait(notes + " === 'false,false,false'")
+            page.click("button.keep")
+            says(page, "dialog", "from now on")
+            page.activate("dialog button.main")
+            assert settle(page) is None
+            server.ctl("rm", "/app/b")
+            page.wait(notes + " === 'false,true,true,true'")
+            look_at(page, "before-rule")
+
+
 def test_only_versions_that_can_come_back_are_offered():
     offers = "[...document.querySelectorAll('.transaction')].map(e => !!e.querySelector('.restore'))"
     for opened in "/app/sale", "/app":

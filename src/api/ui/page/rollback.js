@@ -55,7 +55,7 @@ async function readJobWarning(key, plan) {
 function describeSkipped({skipped, skippedKeys = []}) {
 	const names = skippedKeys.filter(key => !isClaimKey(key)), unnamed = skipped - skippedKeys.length;
 	const list = [names.join(', '), unnamed > 0 && `${unnamed}${names.length > 0 ? ' more' : ' keys'}`].filter(Boolean).join(' and ');
-	return list && `Left alone because of a TTL or a lease: ${list}`;
+	return list && `Left alone because of a TTL or a lease: ${list}\nTo bring back a key with a TTL, open that key.`;
 }
 
 /* What the user may not expect of PLAN. */
@@ -116,13 +116,14 @@ async function findCommonParent(key, indexes) {
 }
 
 /* The history of a key shows the deletion of a directory above it as its own. An undo of that key alone would block the undo of the rest.
- * So this returns the key at which the whole deletion is undone, as far as the user may and the server can. */
+ * So this returns the key at which the whole deletion is undone, as far as the user may and the server can.
+ * But the undo of a directory leaves out a value with a TTL, which therefore keeps its own. */
 async function findWholeDeletion(scope, rules, changes, last) {
 	const removal = changes.find(change => isRemoval(change) && change.node.key === scope);
 	const mayUndoAt = dir => (!rules.length || rules.some(rule => isWithin(dir, rule.key))) && mayUndo(dir);
 	let highest = scope;
 	while (highest !== '/' && mayUndoAt(parentOf(highest))) highest = parentOf(highest);
-	if (!removal || highest === scope) return scope;
+	if (!removal || highest === scope || (removal.prevNode?.expiration && !removal.prevNode.dir)) return scope;
 	const whole = await readChangeUpTo(highest, indexOf(removal));
 	if (!whole || whole.node.key === scope) return scope;
 	const isAlone = whole.txn === indexOf(whole) && !whole.last;

@@ -59,8 +59,8 @@ function ifRefused(error) {
  * The result has the `element`, which is false if there is nothing to show. The caller must call update() before it shows that. */
 export function newTransaction(key, changes, isCut) {
 	const [newest] = changes, last = newest.last ?? indexOf(newest);
-	const line = el('div.line'), failure = el('div.error', {role: 'alert'}), effects = el('div');
-	const element = lasting(el('div.transaction', line, el('p.message', newest.message), failure, effects));
+	const line = el('div.line'), reach = el('p.hint.reach'), failure = el('div.error', {role: 'alert'}), effects = el('div');
+	const element = lasting(el('div.transaction', line, reach, el('p.message', newest.message), failure, effects));
 	const transaction = element.transaction = {element: changes.some(change => isShown(change, key)) && element, changes, update, check};
 	const hasMore = () => isCut && indexOf(transaction.changes.at(-1)) > newest.txn;
 	let rules, undoScope, restoreScope;
@@ -79,6 +79,8 @@ export function newTransaction(key, changes, isCut) {
 		offersUndo = mayWriteInside(undoScope) && newest.action !== 'expire'; // the server undoes no expiry
 		offersRestore = mayWriteInside(restoreScope) &&
 			later.some(change => isShown(change, key) && (isWithin(change.node.key, restoreScope) || isWithin(restoreScope, change.node.key)));
+		const isBeforeRule = rules.some(rule => isWithin(newest.node.key, rule.key) && last <= rule.oldest);
+		redraw(reach, isBeforeRule && 'This came before the history rule, so it is remembered for an hour at most.');
 		const now = JSON.stringify([undoScope, restoreScope, offersUndo, offersRestore, later[0]?.txn]);
 		if (now !== state) element.classList.add('unchecked');
 		state = now;
