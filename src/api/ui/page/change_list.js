@@ -1,25 +1,45 @@
 /* The transactions in the history of a key. The newest page follows the server. Once the user has pressed or focused something in the list,
  * all that it shows at that moment stays too, and so do the older pages that they open. A busy key then leaves a gap between the two parts. */
-import {actionButton, el, json, withRetry} from './base.js';
+import {actionButton, el, parseResponse, readText, request, withRetry} from './base.js';
 import {lasting, redraw} from './redraw.js';
 import {historyOf} from './rollback.js';
 import {checkOffers, newTransaction} from './transaction.js';
 
 const PAGE_CHANGES = 20;
 
-/* Without BEFORE, the newest page. */
-const readPage = (key, before) => json(`${historyOf(key)}?hidden&limit=${PAGE_CHANGES}${before ? `&before=${before}` : ''}`, {quiet: true});
+async function readChanges(key, limit, before) {
+	const response = await request(`${historyOf(key)}?hidden&limit=${limit}${before ? `&before=${before}` : ''}`, {quiet: true});
+	return {...parseResponse((await readText(response)).text), isForgotten: response.headers.has('X-Copse-Forgotten')};
+}
 
-/* Its showNewest(RULES) reads the newest page again. */
+/* Without BEFORE, the newest page. `isForgotten` says that the list ends here, although another member may remember more.
+ * Only an empty list tells that, and makes the proxy ask the other members. So at the end, this asks for one more change. */
+async function readPage(key, before) {
+	const page = await readChanges(key, PAGE_CHANGES, before);
+	if (page.more || page.changes.length === 0) return page;
+	if (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, {once: true})); // it asks nothing
+	const rest = await readChanges(key, 1, page.changes.at(-1).txn);
+	return {...page, more: rest.changes.length > 0, isForgotten: rest.isForgotten};
+}
+
+/* A page may not call another server, so it can only lead the user there. */
+const drawOthers = (key, others) => el('p.ttl.forgotten', 'This member has forgotten earlier changes, as it does after a crash or a long absence. ',
+	'To undo one, open this key on a member that may remember it: ',
+	...others.flatMap(({name, url}, n) => [n > 0 && ', ', el('a', {href: `${url}#${encodeURI(key)}`}, name)]));
+
+/* Its showNewest(RULES, OTHERS) reads the newest page again, and returns whether the list leads to OTHERS, the result of otherPages. */
 export function newChangeList(key) {
 	const element = lasting(el('div'));
 	/* By their first index. Each also has `isKept`, and the first index of the `next` older one, which is 0 for none and missing if unknown. */
 	const known = new Map();
-	let rules = [];
+	let rules = [], others = [];
+	let isForgotten = false; // as the page at the end of the list says
 	let saysEnd = false; // the user has asked for older changes in vain
 
 	/* PAGE is all that the server has between its oldest change and index BEFORE. Returns its transactions. */
-	function add({changes, more}, before = Infinity) {
+	function add(page, before = Infinity) {
+		const {changes, more} = page;
+		if (!more) isForgotten = page.isForgotten;
 		const groups = Map.groupBy(changes, change => change.txn), indexes = [...groups.keys()];
 		for (const [txn, transaction] of known) {
 			const isCovered = txn < before && (!more || txn >= indexes.at(-1));
@@ -57,14 +77,17 @@ export function newChangeList(key) {
 			later.push(...transaction.changes);
 			return [transaction.element, transaction.next !== following && olderButton(txn, following > 0)];
 		});
-		redraw(element, ...parts, saysEnd && el('p.hint', 'There are no older changes.'));
+		const leadsOn = isForgotten && others.length > 0 && (indexes.length === 0 || known.get(indexes.at(-1)).next === 0);
+		redraw(element, ...parts, leadsOn ? drawOthers(key, others) : saysEnd && el('p.hint', 'There are no older changes.'));
+		return leadsOn;
 	}
 
-	async function showNewest(newRules) {
+	async function showNewest(newRules, newOthers) {
 		const newest = new Set(add(await readPage(key)));
 		for (const [txn, transaction] of known) if (!transaction.isKept && !newest.has(transaction)) known.delete(txn);
 		rules = newRules;
-		draw();
+		others = newOthers;
+		return draw();
 	}
 
 	for (const kind of ['pointerdown', 'focusin', 'click']) {

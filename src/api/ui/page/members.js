@@ -11,6 +11,14 @@ export async function readStatus() {
 	drawMembers();
 }
 
+/* The other members that are up, each with its `name` and the `url` of its page. One that has the scheme of this page is preferred. */
+export function otherPages() {
+	return (status?.members ?? []).filter(({id, state}) => id !== status.self && state === 'up').flatMap(({id, name, clientURLs}) => {
+		const urls = clientURLs?.filter(url => /^https?:/.test(url)) ?? [], url = urls.find(own => own.startsWith(location.protocol)) ?? urls[0];
+		return url ? [{name: name || id, url: `${url}/ui/`}] : [];
+	});
+}
+
 const known = (value, format = String) => (value === null ? el('span.hint', 'unknown') : format(value));
 
 function row(member) {
