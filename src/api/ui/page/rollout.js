@@ -33,7 +33,7 @@ let lastPullers = {};
 /* The machines that pull KEY, or a part of it. */
 async function readPullers(key) {
 	const pulls = report => report && inputsOf(report).some(input => isWithin(key, input.key) || isWithin(input.key, key));
-	const rows = rowsOf(mayHaveReports() && await readMachines(directory, pulls) || []);
+	const rows = rowsOf(mayHaveReports() && await readMachines(directory, {wanted: pulls}) || []);
 	lastPullers = {key, rows};
 	return rows;
 }
