@@ -42,6 +42,8 @@
     X(ui_redraw_js, "redraw.js", API_TYPE_PAGE_SCRIPT)                                             \
     X(ui_change_list_js, "change_list.js", API_TYPE_PAGE_SCRIPT)                                   \
     X(ui_commits_js, "commits.js", API_TYPE_PAGE_SCRIPT)                                           \
+    X(ui_jobs_js, "jobs.js", API_TYPE_PAGE_SCRIPT)                                                 \
+    X(ui_queue_js, "queue.js", API_TYPE_PAGE_SCRIPT)                                               \
     X(ui_values_js, "values.js", API_TYPE_PAGE_SCRIPT)
 
 /* Puts FILE into the program, from NAME to NAME_end. Its path is absolute, for with LTO the linker

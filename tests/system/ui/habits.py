@@ -43,7 +43,9 @@ NETWORK = """{
 }"""
 
 # At the address AT, the person clicks OPENER, types TEXT, and clicks BUTTON. In EFFECT, None is a deleted key.
-Action = collections.namedtuple("Action", "at opener text button effect")
+# The action needs MORE_KEYS beside KEYS.
+Action = collections.namedtuple("Action", "at opener text button effect more_keys", defaults=[{}])
+JOB = "%020d" % 1
 SAVE, MAIN, DANGER, FILE = ".editor button.main", "dialog button.main", "dialog button.danger", "[type=file]"
 ACTIONS = {
     "save": Action("/app/k", "button.edit", "mine", SAVE, {"app/k": MINE}),
@@ -60,13 +62,14 @@ ACTIONS = {
     "undo": Action("/app/other", "button.undo", "", MAIN, {"app/other": "0"}),
     "restore": Action("/app/other", ".transaction + .transaction button.restore", "", MAIN, {"app/other": "0"}),
     "keep_history": Action("/free/k", "button.keep", "", MAIN, {}),
+    "retry": Action("/q", "button.retry", "", MAIN, {"q/failed/" + JOB: None, "q/failed": "directory", "q/" + JOB: "a"}, {"q/failed/" + JOB: "a"}),
 }
 
 
 class Person:
     def __init__(self, server, page, action):
         self.server, self.page, self.action = server, page, action
-        self.keys = dict(KEYS)  # that the server must have
+        self.keys = {**KEYS, **action.more_keys}  # that the server must have
         self.has_dialog = action.button.startswith("dialog")
 
     def begin(self, twice=False):
@@ -529,7 +532,7 @@ MORE = {
 def cross(action, habit):
     with Member() as server:
         assert server.ask("PUT", "/v2/history/app").status == 201
-        for key, value in ("app/other", "0"), *KEYS.items():
+        for key, value in ("app/other", "0"), *KEYS.items(), *action.more_keys.items():
             put(server, "/" + key, value)
         with Tab(server, "#members") as page:
             page.wait("!!document.querySelector('nav [aria-current]')")

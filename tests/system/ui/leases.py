@@ -106,13 +106,6 @@ def test_a_job_that_is_claimed_during_the_edit_is_not_saved_unasked():
                 server.has(job, "ab")
 
 
-def test_a_job_that_is_set_aside_keeps_the_row_of_its_claim():
-    with Member() as server:
-        put(server, add_job(server).replace("/0", "/_copse-claim-0"), "failed", ttl=3600)
-        with Tab(server, "#/jobs") as page:
-            says(page, "#rows", "_copse-claim-")
-
-
 def test_the_holder_of_a_real_lock_is_not_masked():
     """The page knows the form of the value that the command writes."""
     with Member() as server, subprocess.Popen(server.ctl_words("lock", "/jobs/lock", "--", "cat"), stdin=subprocess.PIPE) as job:

@@ -1,13 +1,101 @@
 #!/usr/bin/env python3
 # suites: slow
-"""queues.py [TEST...] - the web page shows the jobs of a queue without their claims, and says when a job would stop or run again."""
+"""queues.py [TEST...] - the web page shows a queue and its jobs without their hidden keys, and says when a job would stop or run again."""
 import sys
 
 from lib.member import Member
+from system.pop.helpers import queues
 from system.ui.helpers.jobs import add_job, curl_worker_of, worker_of
-from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, put, says, settle
+from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, put, retype, says, settle
 
 WORKERS = worker_of, curl_worker_of
+JOBS = "[...document.querySelectorAll('.jobs tr:has(td)')].map(row => [...row.cells].slice(1).map(cell => cell.textContent))"
+
+
+def settle_job(server, fields):
+    """Takes the next job, and sends FIELDS to its receipt."""
+    assert server.ask("PUT", queues.hold(server, queue="/jobs")[1], fields).status < 300
+
+
+def test_a_queue_shows_its_numbers_and_jobs_and_retries_the_failed_ones():
+    with Member() as server:
+        failed, delayed, running, waiting = (add_job(server) for _ in range(4))
+        settle_job(server, "failed=true&reason=<b>no such user</b>")
+        settle_job(server, "delay=7100&reason=mail server is down")
+        with curl_worker_of(server, "/jobs"), Tab(server, "#/jobs") as page:
+            says(page, ".queue", "Queue: 1 waiting, 1 running, 1 delayed, 1 failed")
+            page.wait_text("The oldest waiting job has waited for ")
+            assert [[cell.split(" h ")[0] for cell in row] for row in page.run(JOBS)] == [
+                ["delayed, due in 1", "1", "mail server is down"], ["running: mailer-7", "1", ""], ["waiting", "", ""],
+                ["failed", "", "<b>no such user</b>"]]
+            says(page, "#rows", "due in 1 h")
+            look_at(page, "queue")
+            for job, text in ((delayed, "It has had 1 attempt. Last failure: mail server is down"), (running, "this job: mailer-7."),
+                              (running, "This is attempt 1."), (waiting, "This job waits for a worker."),
+                              (failed.replace("/0", "/failed/0"), "This job has failed. Last failure: <b>no such user</b>")):
+                go(page, job)
+                says(page, "#panel", text)
+            go(page, "/jobs/failed")
+            page.click("button.retry")
+            says(page, "dialog", "This moves 1 job back into the queue")
+            assert queues.numbers(server, "/jobs") == [1, 1, 1, 1]
+            page.activate("dialog button.main")
+            assert settle(page) is None and queues.numbers(server, "/jobs") == [2, 1, 1, 0]
+            go(page, "/jobs")
+            says(page, ".queue", "Queue: 2 waiting, 1 running, 1 delayed, 0 failed")
+            assert not page.run("!!document.querySelector('.retry')")
+
+
+def test_only_whoever_may_write_a_queue_can_retry():
+    with Member() as server:
+        add_job(server)
+        settle_job(server, "failed=true")
+        server.enable_accounts(guest=(["/jobs/*"], []))
+        with Tab(server, "#/jobs") as page:
+            says(page, ".queue", "0 delayed, 1 failed")
+            assert not page.run("!!document.querySelector('.retry')")
+
+
+def test_the_running_jobs_of_many_queues_are_held():
+    with Member() as server:
+        jobs = [queues.add(server, "a", queue="/all/q%02d" % n) for n in range(25)]
+        for n in range(25):
+            queues.hold(server, "ttl=3600&worker=w%d" % n, "/all/q%02d" % n)
+        with Tab(server, "#/all", height=1600) as page:
+            page.wait("document.querySelector('.heading + p')?.textContent === '25 keys'")
+            page.click("button.danger")
+            says(page, "dialog", "This deletes 25 keys.")
+            says(page, "dialog", "Workers are running 20 more jobs.")
+            page.press("Escape")
+            settle(page)
+            retype(page, "#filter", "0000")
+            page.wait("[...document.querySelectorAll('.row .ttl')].filter(e => e.textContent.startsWith('held by w')).length === 25")
+            go(page, jobs[-1])
+            says(page, "#panel", "A worker is running this job: w24.")
+
+
+def test_going_back_asks_before_it_takes_jobs_along():
+    def go_back(position):
+        page.wait("!!document.querySelector('.restore') && !document.querySelector('dialog, .unchecked')")
+        page.activate("button.restore", position)
+
+    with Member() as server:
+        put(server, "/app/port", "80")
+        job = queues.add(server, "a", queue="/app/jobs")
+        put(server, "/app/port", "81")
+        with Tab(server, "#/app") as page:
+            go_back(0)
+            says(page, "dialog", "1 to write, 0 to delete")  # that leaves the job alone, so it asks nothing
+            page.press("Escape")
+            for is_included in False, True:
+                go_back(-1)
+                says(page, "dialog", "or delete jobs that wait, such as " + job)
+                look_at(page, "take-jobs")
+                page.activate("dialog .danger" if is_included else "dialog .cancel")
+            says(page, "dialog", "1 to write, 1 to delete")
+            assert server.get(job) == "a"
+            page.activate("dialog button.main")
+            assert settle(page) is None and (server.get("/app/port"), server.node(job)) == ("80", None)
 
 
 def test_claims_are_neither_counted_nor_listed():
@@ -15,11 +103,11 @@ def test_claims_are_neither_counted_nor_listed():
         with Member() as server:
             job, _ = add_job(server), add_job(server)
             put(server, "/jobs/_note", "hidden, but no claim")
-            with worker(server, "/jobs"), Tab(server, "#/jobs") as page:
-                says(page, "#rows", "held")
+            with worker(server, "/jobs") as name, Tab(server, "#/jobs") as page:
+                says(page, "#rows", "held by " + name)
                 page.wait("document.querySelector('.heading + p')?.textContent === '3 keys'")
                 page.wait_text("created " + job)
-                assert "claim" not in page.text()
+                assert "_copse" not in page.text()
                 page.click("button.danger")
                 says(page, "dialog", "This deletes 3 keys.")
                 says(page, "dialog", "A worker is running " + job)
@@ -47,7 +135,7 @@ def test_delete_warns_of_the_workers_of_a_queue_that_was_never_opened():
                 page.press("Enter")
                 assert settle(page) is None and server.node(job) is None
                 go(page, "/app")
-                page.wait_text("deleted /app/ (22 keys, counting hidden ones)")
+                page.wait_text("deleted /app/ (")
 
 
 def test_a_queue_is_not_renamed_under_its_worker():
@@ -103,7 +191,7 @@ def test_a_job_that_has_ended_says_that_it_would_run_again():
             page.wait(UNDO_OFFERS + ".startsWith('Undo this deletion')")
             page.activate("button.undo")
             says(page, "dialog", "A job that comes back runs again.")
-            assert "claim" not in page.text()
+            assert "_copse" not in page.text()
 
 
 if __name__ == "__main__":

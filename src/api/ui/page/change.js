@@ -10,7 +10,7 @@ function verbOf(change) {
 	return change.prevNode ? 'change' : 'create';
 }
 
-/* The server counts all keys of a deleted directory, also the claims in a queue, which the page does not show. */
+/* The server counts all keys of a deleted directory, also the hidden keys of jobs, which the page does not show. */
 export const summary = change => el('span.name', `${verbOf(change)}${change.time ? 'd' : ''} ${change.node.key}`, change.node.dir && '/',
 	change.count > 0 && ` (${count(change.count, 'key')}${change.count > 1 ? ', counting hidden ones' : ''})`);
 

@@ -1,7 +1,7 @@
 /* Consent has its own button, and covers only what was shown. */
 import {ask, count, el, isSame, readValue} from './base.js';
 import {readable, settleRights} from './rights.js';
-import {readDirectoryFacts} from './whole_tree.js';
+import {readFacts} from './tree.js';
 
 /* Cancel has the focus, because the user may still be typing. */
 export function confirmed(question, verb, ...fields) {
@@ -28,11 +28,11 @@ export async function writeIfUnchanged(key, seen, write) {
 	});
 }
 
-/* SEEN is a result of readDirectoryFacts. The tree index would also change with each heartbeat. */
+/* SEEN is a result of readFacts. The tree index would also change with each heartbeat. */
 export async function checkDirectory(seen) {
 	await settleRights(seen.key);
 	if (!readable(seen.key)) throw new Error('You may not read this directory any more.');
-	const now = await readDirectoryFacts(seen.key, '&quorum=true');
+	const now = await readFacts(seen.key, '&quorum=true');
 	if (now?.createdIndex !== seen.createdIndex) {
 		throw new Error(`Somebody has ${now ? 'replaced' : 'deleted'} this directory. Cancel, and look again.`);
 	}

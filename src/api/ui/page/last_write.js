@@ -1,6 +1,6 @@
 /* Orders the keys of a directory by their last write. The tree cannot tell, because it has read only a part, and events have no times. */
 import {address, etagIndex, json, parseResponse, readText, readValue, request} from './base.js';
-import {isClaim, keptValue, withSlash} from './tree.js';
+import {isJobKey, keptValue, withSlash} from './tree.js';
 import {flatten} from './whole_tree.js';
 
 export const SORTED_KEYS_MAX = 20000;
@@ -21,7 +21,7 @@ export async function readByLastWrite(dir, earlier) {
 	const hasValues = (await json(`${path}?keys=sizes&depth=0`, options)).node.bytes <= LISTED_BYTES_MAX;
 	const listing = await json(`${path}?recursive=true&hidden&facts${hasValues ? '' : '&keys'}`, options);
 	const known = new Map(earlier?.nodes?.filter(node => node.isRead).map(node => [node.key, node]));
-	const nodes = flatten(listing.node).filter(node => !node.dir && !isClaim(node)).map(node => {
+	const nodes = flatten(listing.node).filter(node => !node.dir && !isJobKey(node.key)).map(node => {
 		const old = known.get(node.key), second = Date.parse(node.modifiedTime) / 1000 || 0;
 		return old?.modifiedIndex === node.modifiedIndex ? old : {...node, second, value: keptValue(node.value), isRead: hasValues};
 	});

@@ -1,12 +1,13 @@
 /* Finds the key at which a change is undone, shows the plan of that rollback, and carries it out. */
 import {address, ask, drawCommand, el, json} from './base.js';
 import {drawEffect} from './change.js';
+import {confirmed} from './consent.js';
 import {fitContext} from './differences.js';
-import {isJob, leaseWarning, readLeasedKeys} from './leases.js';
+import {readHoldersWarning} from './leases.js';
 import {valuesSwitch} from './masks.js';
 import {mayReadInside, mayWriteInside} from './rights.js';
 import {markPlace} from './running.js';
-import {isRemoval, isWithin, jobOf, parentOf} from './tree.js';
+import {isJob, isJobKey, isRemoval, isWithin, parentOf, withSlash} from './tree.js';
 import {needsCommand} from './whole_tree.js';
 
 const MESSAGE_BYTES_MAX = 1024;
@@ -30,30 +31,27 @@ async function writeAsPlanned(path, body, plan, attempts = ATTEMPTS_MAX) {
 	try {
 		return await json(`${path}&keys`, {method: 'POST', body, headers: {'If-Match': `"${plan.treeIndex}"`}});
 	} catch (error) {
-		if (error.status !== 412) throw error;
+		if (error.status !== 412 && !error.job) throw error;
 		const again = attempts > 1 && await readPlan(path).catch(() => null);
 		if (again && isSamePlan(plan, again)) return writeAsPlanned(path, body, again, attempts - 1);
 		throw new Error('Somebody has changed this meanwhile. Cancel, and look again.');
 	}
 }
 
-function adviseSteps(key, to) {
+function adviseSteps(key, to, takesJobs) {
 	const {message, command} = needsCommand(`This is too much for one transaction. To undo all changes of ${key} after index ${to}, run:`,
-		['rollback', '--in-steps', '--to', String(to), key]);
+		['rollback', '--in-steps', ...takesJobs ? ['--jobs'] : [], '--to', String(to), key]);
 	return el('p.ttl', message, drawCommand(command));
 }
 
-export const isClaimKey = key => jobOf(key) !== key;
-
-/* A rollback of KEY leaves leases alone, but a running job has none. */
-async function readJobWarning(key, plan) {
-	const changed = plan.more ? [key] : plan.changes.filter(change => isRemoval(change) || !change.node.dir).map(change => change.node.key);
-	await readLeasedKeys(key, {}, changed);
-	return leaseWarning(key, changed);
+/* The values that PLAN writes, and all that it deletes. If it does not name them all, all of KEY. */
+function pathsOf(key, plan) {
+	if (plan.more) return [key, withSlash({key})];
+	return plan.changes.filter(change => isRemoval(change) || !change.node.dir).map(({node, prevNode}) => (prevNode?.dir ? withSlash(node) : node.key));
 }
 
 function describeSkipped({skipped, skippedKeys = []}) {
-	const names = skippedKeys.filter(key => !isClaimKey(key)), unnamed = skipped - skippedKeys.length;
+	const names = skippedKeys.filter(key => !isJobKey(key)), unnamed = skipped - skippedKeys.length;
 	const list = [names.join(', '), unnamed > 0 && `${unnamed}${names.length > 0 ? ' more' : ' keys'}`].filter(Boolean).join(' and ');
 	return list && `Left alone because of a TTL or a lease: ${list}\nTo bring back a key with a TTL, open that key.`;
 }
@@ -61,17 +59,35 @@ function describeSkipped({skipped, skippedKeys = []}) {
 /* What the user may not expect of PLAN. */
 function warnOfPlan(plan, undoesMove) {
 	const returnsJob = !undoesMove && plan.changes.some(change => isJob(change.node.key) && !change.prevNode);
+	const dropsJob = !undoesMove && plan.changes.some(change => isJob(change.node.key) && isRemoval(change));
 	return [plan.halfMove && 'This undoes only half of a move. It does not bring the keys back to their old name. ' +
 			`To restore that name, undo the change at index ${plan.halfMove} there too.`,
 		undoesMove && plan.skipped > 0 && 'Keys with a TTL stay at the new name. To keep the directory together, cancel, and rename it again.',
-		returnsJob && 'A job that comes back runs again.'].filter(Boolean).join(' ');
+		returnsJob && 'A job that comes back runs again.', dropsJob && 'A waiting job that is deleted never runs.'].filter(Boolean).join(' ');
 }
+
+/* For catch(): the server refuses to take jobs along unless it is told to, and names one as `job`. */
+function ifTakesJobs(error) {
+	if (!error.job) throw error;
+	return {job: error.job};
+}
+
+const confirmJobs = (key, job) => confirmed(`Take the jobs in ${key} along?`, 'Include the jobs',
+	el('p.ttl', `This would bring back jobs that are done, so that they run again, or delete jobs that wait, such as ${job}.`),
+	el('p.hint', 'To leave the queue alone, cancel, and undo single changes, or open a directory without the queue. Otherwise, you see all changes next.'));
 
 /* Shows what the rollback of KEY with QUERY would change, and returns whether it was done. It brings back values of index TO.
  * The write fails if it would then change something else. */
 export async function rollBack(opened, key, {query, to, question, verb, undoesMove}) {
 	const isStillHere = markPlace();
-	const path = `${historyOf(key)}?${query}`, plan = await readPlan(path), workers = await readJobWarning(key, plan);
+	let path = `${historyOf(key)}?${query}`, plan = await readPlan(path).catch(ifTakesJobs);
+	const {job} = plan;
+	if (job) {
+		if (!isStillHere() || !await confirmJobs(key, job)) return false;
+		path += '&jobs=true';
+		plan = await readPlan(path);
+	}
+	const workers = await readHoldersWarning(opened, pathsOf(key, plan));
 	if (!isStillHere()) return false;
 	const total = plan.written + plan.deleted, shown = plan.changes.slice(0, PREVIEW_CHANGES);
 	const message = el('input', {placeholder: 'Message (optional)', ariaLabel: 'Message', autofocus: true, hidden: total === 0});
@@ -92,7 +108,7 @@ export async function rollBack(opened, key, {query, to, question, verb, undoesMo
 		toggle, effects,
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', describeSkipped(plan)),
-		plan.remaining > 0 && adviseSteps(key, to), message);
+		plan.remaining > 0 && adviseSteps(key, to, Boolean(job)), message);
 	fitContext(effects);
 	return answer;
 }

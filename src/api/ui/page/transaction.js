@@ -4,9 +4,9 @@ import {changesContent, drawEffect, hasTtl, summary} from './change.js';
 import {leadTo} from './masks.js';
 import {lasting, redraw} from './redraw.js';
 import {mayWriteInside} from './rights.js';
-import {findWholeChange, historyOf, indexOf, isClaimKey, isRefusal, mayUndo, readPlan, readUndoPlan, rollBack} from './rollback.js';
+import {findWholeChange, historyOf, indexOf, isRefusal, mayUndo, readPlan, readUndoPlan, rollBack} from './rollback.js';
 import {markPlace} from './running.js';
-import {isRemoval, isWithin, readFacts} from './tree.js';
+import {isJobKey, isRemoval, isWithin, readFacts} from './tree.js';
 
 const MORE_CHANGES = 100; // of one transaction, at a time
 
@@ -46,8 +46,8 @@ export async function checkOffers() {
 	isChecking = false;
 }
 
-/* The claims of workers would bury the jobs of a queue. OPENED is the key of the panel. */
-const isShown = ({node}, opened) => !isClaimKey(node.key) || node.key === opened;
+/* The hidden keys of jobs would bury the jobs themselves. OPENED is the key of the panel. */
+const isShown = ({node}, opened) => !isJobKey(node.key) || node.key === opened;
 
 /* For catch(): the error if the server has refused the rollback. */
 function ifRefused(error) {
@@ -95,7 +95,7 @@ export function newTransaction(key, changes, isCut) {
 	}
 
 	async function checkRestore() {
-		const plan = await readPlan(`${historyOf(restoreScope)}?to=${last}&keys`, {quiet: true}).catch(ifRefused);
+		const plan = await readPlan(`${historyOf(restoreScope)}?to=${last}&keys&jobs=true`, {quiet: true}).catch(ifRefused);
 		return plan.written + plan.deleted > 0;
 	}
 

@@ -11,7 +11,7 @@ def worker_of(server, queue):
     """Yields its name."""
     with subprocess.Popen(server.ctl_words("pop", "--ttl", "1h", queue, "--", "sleep", "1000")) as worker:
         try:
-            wait_for(lambda: server.read("/v2/leases")["leases"], "the claim")
+            wait_for(lambda: server.read("/v2/pop" + queue)["running"], "the claim")
             yield "pid %d on %s" % (worker.pid, socket.gethostname())
         finally:
             worker.terminate()
@@ -23,6 +23,6 @@ def add_job(server):
 
 @contextlib.contextmanager
 def curl_worker_of(server, queue):
-    """Its claim has a TTL, and is no lease."""
-    assert server.ask("POST", "/v2/pop" + queue, "ttl=3600").status == 200
-    yield
+    """Yields its name."""
+    assert server.ask("POST", "/v2/pop" + queue, "ttl=3600&worker=mailer-7").status == 200
+    yield "mailer-7"
