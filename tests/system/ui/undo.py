@@ -191,5 +191,19 @@ def test_a_message_does_not_make_a_rename():
             assert (server.get("/a/k"), server.node("/b/k")) == ("1", None)
 
 
+def test_a_change_that_was_too_large_for_its_rule_is_named():
+    with Member() as server:
+        put(server, "/app/big", "x" * 2000000)
+        server.ctl("history", "--keep", "1d", "--max-bytes", "1M", "/app")
+        put(server, "/app/before", "1")
+        put(server, "/app/big", "small")
+        put(server, "/app/after", "1")
+        with Tab(server, "#/app") as page:
+            says(page, ".missing", "A change of /app/big is missing, because it was too large for its history rule.")
+            around = "(e => [e.previousSibling, e.nextSibling].map(t => t.querySelector('.name').textContent))(document.querySelector('.missing'))"
+            assert page.run(around) == ["created /app/after", "created /app/before"]
+            look_at(page, "missing")
+
+
 if __name__ == "__main__":
     sys.exit(main())

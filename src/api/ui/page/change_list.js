@@ -4,6 +4,7 @@ import {actionButton, el, parseResponse, readText, request, withRetry} from './b
 import {lasting, redraw} from './redraw.js';
 import {historyOf} from './rollback.js';
 import {checkOffers, newTransaction} from './transaction.js';
+import {isJobKey} from './tree.js';
 
 const PAGE_CHANGES = 20;
 
@@ -27,18 +28,23 @@ const drawOthers = (key, others) => el('p.ttl.forgotten', 'This member has forgo
 	'To undo one, open this key on a member that may remember it: ',
 	...others.flatMap(({name, url}, n) => [n > 0 && ', ', el('a', {href: `${url}#${encodeURI(key)}`}, name)]));
 
+const drawMissing = ({key, index, time, reason}) => el('p.hint.missing', {identity: key}, `index ${index} · ${new Date(time).toLocaleString()} · `,
+	reason === 'rule' ? `A change of ${key} is missing, because it was too large for its history rule.` : `Changes of ${key} up to here are not remembered.`);
+
 /* Its showNewest(RULES, OTHERS) reads the newest page again, and returns whether the list leads to OTHERS, the result of otherPages. */
 export function newChangeList(key) {
 	const element = lasting(el('div'));
 	/* By their first index. Each also has `isKept`, and the first index of the `next` older one, which is 0 for none and missing if unknown. */
 	const known = new Map();
 	let rules = [], others = [];
+	let missing = []; // the paths whose changes the server has dropped, each with the newest of those changes
 	let isForgotten = false; // as the page at the end of the list says
 	let saysEnd = false; // the user has asked for older changes in vain
 
 	/* PAGE is all that the server has between its oldest change and index BEFORE. Returns its transactions. */
 	function add(page, before = Infinity) {
 		const {changes, more} = page;
+		missing = (page.forgotten ?? []).filter(({key: path}) => !isJobKey(path)).sort((a, b) => b.index - a.index);
 		if (!more) isForgotten = page.isForgotten;
 		const groups = Map.groupBy(changes, change => change.txn), indexes = [...groups.keys()];
 		for (const [txn, transaction] of known) {
@@ -71,14 +77,16 @@ export function newChangeList(key) {
 
 	function draw() {
 		const indexes = [...known.keys()].sort((a, b) => b - a), later = [];
+		const missingBetween = (newer, older) => missing.filter(({index}) => index < newer && index >= older).map(drawMissing);
 		const parts = indexes.flatMap((txn, n) => {
 			const transaction = known.get(txn), following = indexes[n + 1] ?? 0;
 			transaction.update(rules, later);
 			later.push(...transaction.changes);
-			return [transaction.element, transaction.next !== following && olderButton(txn, following > 0)];
+			const isOpen = transaction.next !== following;
+			return [transaction.element, ...isOpen && !following ? [] : missingBetween(txn, following), isOpen && olderButton(txn, following > 0)];
 		});
 		const leadsOn = isForgotten && others.length > 0 && (indexes.length === 0 || known.get(indexes.at(-1)).next === 0);
-		redraw(element, ...parts, leadsOn ? drawOthers(key, others) : saysEnd && el('p.hint', 'There are no older changes.'));
+		redraw(element, ...missingBetween(Infinity, indexes[0] ?? 0), ...parts, leadsOn ? drawOthers(key, others) : saysEnd && el('p.hint', 'There are no older changes.'));
 		return leadsOn;
 	}
 
