@@ -6,7 +6,7 @@ from pathlib import Path
 
 from lib.client import Client
 from lib.harness import run, wait_for
-from lib.member import Member, copse
+from lib.member import Member, NamedEtcd, copse
 
 VALUE_BYTES = 10 << 20
 LONGEST_KEY, DEEPEST_KEY = "/" + "k" * 16383, "/d" * 1024
@@ -45,17 +45,18 @@ def test_values(m):
     assert must(m, "GET", "/keys/k?raw").body == b"\2" * VALUE_BYTES
 
 
-def test_keys(m):
-    """POST makes keys beyond the limits. They also get into the key history."""
-    must(m, "PUT", "/history/")
-    for key in LONGEST_KEY, DEEPEST_KEY:
-        must(m, "POST", "/keys" + key, "value=deleted")
-        must(m, "DELETE", "/keys" + key + "?recursive=true")
-        must(m, "POST", "/keys" + key, "value=kept")
-    for ttl in 2 ** 32, 2 ** 33, 9223372036:
-        must(m, "PUT", "/keys/%d" % ttl, "value=1&ttl=%d" % ttl)
-    check_survives(m)
-    assert [m.node(key)["nodes"][0]["value"] for key in (LONGEST_KEY, DEEPEST_KEY)] == ["kept"] * 2
+def test_keys(_):
+    """Under the name etcd, POST makes keys beyond the limits. They also get into the key history."""
+    with NamedEtcd("--max-head-bytes", "65536") as m:
+        must(m, "PUT", "/history/")
+        for key in LONGEST_KEY, DEEPEST_KEY:
+            must(m, "POST", "/keys" + key, "value=deleted")
+            must(m, "DELETE", "/keys" + key + "?recursive=true")
+            must(m, "POST", "/keys" + key, "value=kept")
+        for ttl in 2 ** 32, 2 ** 33, 9223372036:
+            must(m, "PUT", "/keys/%d" % ttl, "value=1&ttl=%d" % ttl)
+        check_survives(m)
+        assert [m.node(key)["nodes"][0]["value"] for key in (LONGEST_KEY, DEEPEST_KEY)] == ["kept"] * 2
 
 
 def test_key_history(m):
