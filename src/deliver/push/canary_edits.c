@@ -1,10 +1,30 @@
 /* Tells which edits by hand a change will end, as far as the reports show that. */
 #include "deliver/push/canary_priv.h"
 
+#include "client/servers/reply.h"
+#include "client/tree/key_path.h"
 #include "deliver/report/key_set.h"
 
-/* Whether the change writes the key that an input has for `path`. */
-static bool touches(const struct fleet *fleet, const struct report *report, const char *path)
+typedef bool ends_fn(const struct fleet *fleet, struct span key);
+
+static bool ends_edit(const struct fleet *fleet, struct span key)
+{
+    return key_set_meets(fleet->touched, key);
+}
+
+/* An added file stays when a directory above it is only deleted. */
+static bool ends_added_file(const struct fleet *fleet, struct span key)
+{
+    for (size_t i = 0; i < json_array_size(fleet->values); i++) {
+        if (key_path_is_within(key, span_of(json_text(json_array_get(fleet->values, i)))))
+            return true;
+    }
+    return false;
+}
+
+/* Whether `ends` holds for the key that an input has for `path`. */
+static bool touches(const struct fleet *fleet, const struct report *report, const char *path,
+                    ends_fn *ends)
 {
     SCOPED(buf) key = {0};
 
@@ -15,7 +35,7 @@ static bool touches(const struct fleet *fleet, const struct report *report, cons
         buf_span(&key, span_of(input));
         if (strcmp(path, ".") != 0)
             buf_printf(&key, "%s%s", strcmp(input, "/") != 0 ? "/" : "", path);
-        if (key_set_meets(fleet->touched, buf_as_span(&key)))
+        if (ends(fleet, buf_as_span(&key)))
             return true;
     }
     return false;
@@ -23,10 +43,10 @@ static bool touches(const struct fleet *fleet, const struct report *report, cons
 
 /* Any key can change a rendered file. `out` borrows the paths. */
 static void add_touched(const struct fleet *fleet, const struct report *report,
-                        const struct report_files *files, struct report_files *out)
+                        const struct report_files *files, ends_fn *ends, struct report_files *out)
 {
     for (size_t i = 0; i < files->paths_count; i++) {
-        if (!report->renders && !touches(fleet, report, files->paths[i]))
+        if (!report->renders && !touches(fleet, report, files->paths[i], ends))
             continue;
         out->count++;
         if (out->paths_count < REPORT_PATHS_MAX)
@@ -46,9 +66,9 @@ void canary_warn_of_edits(struct buf *out, const struct fleet *fleet,
 
     if (report_is_foreign(report, fleet->cluster))
         return;
-    add_touched(fleet, report, &report->edited, &ended);
+    add_touched(fleet, report, &report->edited, ends_edit, &ended);
     if (!report->renders) /* a template seldom makes a file of that name */
-        add_touched(fleet, report, &report->added, &ended);
+        add_touched(fleet, report, &report->added, ends_added_file, &ended);
     if (ended.count == 0 && !has_unnamed)
         return;
 
