@@ -19,7 +19,9 @@ def beat(server, page, first, count):
 
 def click_slowly(page, selector, meanwhile):
     """Calls MEANWHILE between the two halves of a click."""
-    page.wait("!!document.querySelector(%r) && !document.querySelector('.unchecked')" % selector)
+    page.wait("!!document.querySelector(%r)" % selector)
+    page.run("import('./keys.js').then(keys => keys.refreshPanel())")  # so that no late section moves it
+    page.wait("!document.querySelector('.unchecked')")
     box = page.run("(e => (e.scrollIntoView({block: 'nearest'}), e.getBoundingClientRect().toJSON()))(document.querySelector(%r))" % selector)
     point = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2, "button": "left", "clickCount": 1}
     page.command("Input.dispatchMouseEvent", type="mousePressed", **point)
@@ -103,10 +105,10 @@ def test_a_row_of_a_table_keeps_its_focus_and_its_selection():
             page.press("Enter")
             page.wait("location.hash === '#/app/m'")
             go(page, "machines")
-            page.wait_text("2 machines: 2 current")
+            says(page, "#fleet", "2 machines: 2 current")
             page.run("getSelection().selectAllChildren(document.querySelector('#machine-rows tr:last-child td'))")
             store(server, {"web0": fine})
-            page.wait_text("3 machines: 3 current")
+            says(page, "#fleet", "3 machines: 3 current")
             assert page.run("String(getSelection())") == "web2"
             go(page, "members")
             page.wait("!document.getElementById('members').hidden && !!document.querySelector('#member-rows td')")

@@ -45,7 +45,8 @@ def test_a_deleted_key_with_a_ttl_comes_back_as_promised():
 def test_a_key_with_a_ttl_has_its_own_undo_after_its_directory_is_deleted():
     with Member() as server:
         put(server, "/app/sale", "on", ttl=5 * HOUR)
-        put(server, "/app/port", "80")
+        for key in "/app/port", "/other":
+            put(server, key, "80")
         with Tab(server, "#/app") as page:
             page.click("button.danger")
             says(page, "dialog", "A key with a TTL has an undo of its own")
