@@ -56,10 +56,35 @@ int destination_lend(const struct destination *d, struct err *e)
     return rc == 0 ? 0 : err_sys(e, -rc, "show the files of others to the check");
 }
 
-/* A link that stays does no harm, because the mirror skips what is spared. */
-void destination_end_loan(const struct destination *d)
+/* The directories that were made only for a link have private rights, so they must not be taken for
+ * content. */
+static void remove_lent_directories(const struct destination *d, const struct tree_node *content,
+                                    const char *path)
 {
+    char *whole = mem_printf("%s/%s", d->name.ptr, path), *below = whole + d->name.len + 1;
+
+    for (char *slash = strrchr(below, '/'); slash != NULL; slash = strrchr(below, '/')) {
+        *slash = '\0';
+        if (content_find(content, span_of(below)) != NULL ||
+            unlinkat(d->stage, whole, AT_REMOVEDIR) != 0)
+            break;
+    }
+    mem_free(whole);
+}
+
+/* A link that stays does no harm, because the mirror skips what is spared. */
+void destination_end_loan(const struct destination *d, const struct tree_node *content)
+{
+    const char *path;
+    json_t *unused;
+
     (void)lend_all(d, true);
+    for (size_t at = 0; at < d->others.len; at += strlen(d->others.ptr + at) + 1)
+        remove_lent_directories(d, content, d->others.ptr + at);
+    json_object_foreach(d->spared.held, path, unused)
+    {
+        remove_lent_directories(d, content, path);
+    }
 }
 
 /* ---- an exchange ---- */
@@ -76,7 +101,7 @@ static bool copy_empty_directory(const struct file_walk *w, int dir, const char 
     int from = file_tree_open(w->dir, w->name);
     int to = from >= 0 && mkdirat(dir, name, S_IRWXU) == 0 ? file_tree_open(dir, name) : -1;
     bool good = to >= 0 && files_rights_read(from, &rights) == 0 &&
-                files_rights_set(to, &rights, NULL) == 0 && file_tree_sync(to);
+                files_rights_set(to, &rights, NULL) == 0;
 
     if (from >= 0)
         close(from);
@@ -91,9 +116,29 @@ static bool link_entry(const struct file_walk *w, int dir, const char *name)
                                        : linkat(w->dir, w->name, dir, name, 0) == 0;
 }
 
-/* Replaces what the stage has at `path` by a link to the entry of `w`, or with NULL by nothing. */
+/* Whether the stage has the file in place at `path` already, or nothing if nothing is wanted. */
+static bool is_staged(const struct destination *d, const char *path, bool wants_nothing)
+{
+    SCOPED(buf) whole = {0};
+    struct statx staged, in_place;
+
+    destination_add_path(&whole, d, path);
+    if (file_tree_status(d->stage, buf_cstr(&whole), &staged) != 0)
+        return false;
+    if (staged.stx_mode == 0)
+        return wants_nothing;
+    return file_tree_status(d->parent, whole.ptr, &in_place) == 0 &&
+           file_tree_is_same(&staged, &in_place);
+}
+
+/* Replaces what the stage has at `path` by a link to the entry of `w`, or with NULL by nothing.
+ * A link that is right stays, or a crash during an undo would leave the old directory without it.
+ */
 static bool link_to_stage(const struct destination *d, const char *path, const struct file_walk *w)
 {
+    if (is_staged(d, path, w == NULL))
+        return true;
+
     char *whole = mem_printf("%s/%s", d->name.ptr, path);
     struct span name = span_of(whole);
     int dir = file_tree_open_directory_of(d->stage, &name);
@@ -101,7 +146,7 @@ static bool link_to_stage(const struct destination *d, const char *path, const s
     bool is_free = dir >= 0 && (w != NULL && S_ISDIR(w->status.stx_mode)
                                     ? unlinkat(dir, name.ptr, AT_REMOVEDIR) == 0 || errno == ENOENT
                                     : files_remove(dir, name.ptr) == 0);
-    bool good = is_free && (w == NULL || link_entry(w, dir, name.ptr)) && file_tree_sync(dir);
+    bool good = is_free && (w == NULL || link_entry(w, dir, name.ptr));
 
     if (dir >= 0)
         close(dir);
@@ -118,6 +163,26 @@ static bool has_staged_directory(const struct destination *d, const struct file_
 
     mem_free(whole);
     return exists;
+}
+
+/* Once for each directory, because there can be thousands of links. */
+static bool sync_stage(const struct destination *d)
+{
+    struct file_walk w;
+    bool good = true;
+
+    file_walk_begin(&w, d->stage, d->name.ptr);
+    while (file_walk_next(&w)) {
+        if (!S_ISDIR(w.status.stx_mode))
+            continue;
+
+        int dir = file_tree_open(w.dir, w.name);
+
+        good = dir >= 0 && file_tree_sync(dir) && good;
+        if (dir >= 0)
+            close(dir);
+    }
+    return file_walk_end(&w, 0, NULL) == 0 && good;
 }
 
 bool destination_link_spared(struct destination *d)
@@ -141,7 +206,10 @@ bool destination_link_spared(struct destination *d)
             d->unlinked.len == 0)
             buf_span(&d->unlinked, buf_as_span(&w.path));
     }
-    return file_walk_end(&w, 0, NULL) == 0 && d->unlinked.len == 0;
+
+    bool has_seen_all = file_walk_end(&w, 0, NULL) == 0;
+
+    return sync_stage(d) && has_seen_all && d->unlinked.len == 0;
 }
 
 /* What stays by mistake is not lost: the end of the change moves it back. */

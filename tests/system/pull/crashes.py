@@ -6,6 +6,7 @@ import errno
 import itertools
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -130,6 +131,27 @@ def test_edits_and_added_files_survive_each_step(library):
                 key = "/web/two" if step % 3 == 0 else "/web/one"
                 assert not is_killed(m, home, key, options) and content(home / "dest") == expected[key], (options, step)
             assert step > 20 and content(home / "dest") == expected["/web/two"]
+
+
+def test_an_edit_survives_each_step_of_an_undo(library):
+    """The check fails in place, so the directory is exchanged twice."""
+    def ends_round(m, home, key, step=0):
+        env = environment(LD_PRELOAD=library, STEP=str(step), STEP_ERRNO="0")
+        env["ASAN_OPTIONS"] = env.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+        with Background(m.ctl_words("pull", "--watch", "--check", "! grep -q bad dest/a", key, "dest"), cwd=home, env=env) as pull:
+            wait_for(lambda: pull.poll() is not None or re.search("changed by hand|the cause may be", pull.text()), "the round does not end")
+            return pull.returncode is None
+
+    with Machine() as m:
+        m.store({"one": {"a": "1", "edited": "1"}, "two": {"a": "bad", "edited": "1"}})
+        m.ctl("pull", "/web/one", "dest")
+        (m.dest / "edited").write_text("by hand")
+        for step in itertools.count(1):
+            home = shutil.copytree(m.home, m.home.with_name("step %d" % step))
+            if ends_round(m, home, "/web/two", step):
+                break
+            assert ends_round(m, home, "/web/one") and content(home / "dest") == {"a": b"1", "edited": b"by hand"}, step
+        assert step > 10
 
 
 def test_state_and_excluded_files_survive_each_step(library):
