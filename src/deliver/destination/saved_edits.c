@@ -129,6 +129,34 @@ static struct saved_edit take_edit(struct reader *r)
     return edit;
 }
 
+int saved_edits_add_taken(struct destination *d, struct err *e)
+{
+    json_auto_t *bases = json_object(), *edits = json_object();
+    SCOPED(buf) bytes = {0}, saved = {0};
+    const char *path;
+    json_t *unused;
+
+    if (edits_find(d, bases, edits, e) != 0 ||
+        state_file_read_or_empty(destination_state(d), SAVED, &bytes, e) != 0)
+        return e->code;
+    for (struct reader r = {.rest = buf_as_span(&bytes)}; r.rest.len > 0 && !r.short_of;) {
+        (void)base_decode(&r, &saved);
+        (void)take_edit(&r);
+        json_object_del(edits, saved.ptr);
+    }
+
+    const size_t bytes_before = bytes.len;
+
+    json_object_foreach(edits, path, unused)
+    {
+        if (base_is_none(bases_get(edits, path)))
+            add_edit(d, path, (struct base){0}, &bytes);
+    }
+    return bytes.len > bytes_before
+               ? state_file_write(destination_state(d), SAVED, buf_as_span(&bytes), e)
+               : 0;
+}
+
 /* A file of the failed change that is edited too gets a copy, and is replaced by its key. So is one
  * whose edit cannot be written, because nothing must stop the way back. */
 int saved_edits_put_back(struct destination *d, const struct files *files, struct err *e)

@@ -8,6 +8,9 @@
 /* Call it before a change that may be undone. The files of others that the change would take must
  * count as ours already, as they do after destination_preview. */
 int saved_edits_store(struct destination *d, struct err *e) CP_MUST_CHECK;
+/* The same for a change during a bake. The saved edits stay, because they belong to the proven
+ * version, and only the files of others that this change would take are added. */
+int saved_edits_add_taken(struct destination *d, struct err *e) CP_MUST_CHECK;
 /* Before `files` replaces a change that has failed: puts the saved edits back, and holds them. That
  * is all of them for the way back, and otherwise those whose base `files` has. */
 int saved_edits_put_back(struct destination *d, const struct files *files,
