@@ -7,6 +7,7 @@ const LISTED_MAX = 1000; // of one request
 const KNOWN_MAX = 5000;
 const SEARCHED_KEYS_MAX = 20000; // of a directory that is searched for queues
 const NAME_DIGITS = 20;
+const RANDOM_SUFFIX = /, [0-9a-f]{16}$/; // that copse pop adds to its name
 const NOT_A_DIRECTORY = 104; // an error code of the API
 
 const known = new Map(); // by key: the `job`, which is missing if there is none, and the `revision` of the tree at which it was read
@@ -23,7 +24,10 @@ export async function readQueue(queue, limit, after) {
 		if (error.code !== NOT_A_DIRECTORY) throw error;
 		return {waiting: 0, running: 0, delayed: 0, failed: 0, jobs: []};
 	});
-	for (const job of said.jobs) job.due = performance.now() + (job.delay ?? 0) * 1000;
+	for (const job of said.jobs) {
+		job.due = performance.now() + (job.delay ?? 0) * 1000;
+		job.worker &&= job.worker.replace(RANDOM_SUFFIX, '');
+	}
 	return said;
 }
 
