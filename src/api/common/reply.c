@@ -45,12 +45,17 @@ void api_not_allowed(struct api_reply *out, const char *allow)
     out->allow = allow;
 }
 
-void api_message(struct api_reply *out, int status, struct span text)
+static void open_message(struct api_reply *out, int status, struct span text)
 {
     out->status = status;
     out->type = API_TYPE_JSON;
     buf_lit(&out->body, "{\"message\":");
     jsonw_str(&out->body, text);
+}
+
+void api_message(struct api_reply *out, int status, struct span text)
+{
+    open_message(out, status, text);
     buf_char(&out->body, '}');
 }
 
@@ -65,14 +70,19 @@ void api_message_about(struct api_reply *out, int status, const char *before, st
     buf_fini(&text);
 }
 
-void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint64_t index)
+void api_error_open(struct api_reply *out, enum v2_code code, struct span cause, uint64_t index)
 {
     out->status = v2_status(code);
     out->type = API_TYPE_JSON;
     out->cluster_id = true;
     out->has_etcd_index = true;
     out->etcd_index = index;
-    render_error(&out->body, code, cause, index);
+    render_error_open(&out->body, code, cause, index);
+}
+
+void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint64_t index)
+{
+    api_error_with_detail(out, code, cause, SPAN(""), index);
 }
 
 void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const char *fmt, ...)
@@ -85,15 +95,18 @@ void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const 
     api_error(out, code, span_of(cause), index);
 }
 
-void api_add_detail(struct api_reply *out, struct span text)
+static void add_detail(struct api_reply *out, struct span text)
 {
-    struct buf *body = &out->body;
-    if (voice_get() == VOICE_ETCD)
-        return;
-    struct span end = span_ends(buf_as_span(body), SPAN("\n")) ? SPAN("}\n") : SPAN("}");
-    body->len -= end.len;
-    api_json_text(body, "detail", text);
-    buf_span(body, end);
+    if (text.len > 0 && voice_get() != VOICE_ETCD)
+        api_json_text(&out->body, "detail", text);
+}
+
+void api_error_with_detail(struct api_reply *out, enum v2_code code, struct span cause,
+                           struct span detail, uint64_t index)
+{
+    api_error_open(out, code, cause, index);
+    add_detail(out, detail);
+    buf_lit(&out->body, "}\n");
 }
 
 void api_add_ttl(struct api_reply *out, int64_t ttl_s)
@@ -116,10 +129,10 @@ static void explain_lack(struct api_reply *out, struct span user, const struct g
         if (ask->recursive)
             buf_lit(&text, " and all keys below it");
     }
-    api_add_detail(out, buf_as_span(&text));
+    add_detail(out, buf_as_span(&text));
 }
 
-void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask)
+static void tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask)
 {
     static const char *const rights[] = {[GRANT_ROOT] = "root",
                                          [GRANT_READ] = "read ",
@@ -140,6 +153,20 @@ void api_tell_lack(struct api_reply *out, const struct caller *caller, const str
             buf_char(header, '*');
     }
     buf_lit(header, "\r\n");
+}
+
+void api_unauthorized(struct api_reply *out, const struct grant_ask *ask, struct span why,
+                      const struct caller *caller)
+{
+    bool is_about_keys = ask->need == GRANT_READ || ask->need == GRANT_WRITE;
+
+    if (is_about_keys)
+        api_error_open(out, V2_UNAUTHORIZED, why, 0);
+    else
+        open_message(out, 401, why);
+    if (caller != NULL)
+        tell_lack(out, caller, ask);
+    buf_span(&out->body, is_about_keys ? SPAN("}\n") : SPAN("}"));
 }
 
 void api_try_later(struct api_reply *out, const char *cause)

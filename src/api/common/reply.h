@@ -15,14 +15,19 @@ void api_message_about(struct api_reply *out, int status, const char *before, st
 /* api_error with a short, formatted cause. */
 void api_errorf(struct api_reply *out, enum v2_code code, uint64_t index, const char *fmt, ...)
     CP_PRINTF(4, 5);
-/* Adds the next step to an error in JSON, as the field `detail`, because clients of etcd compare
- * the other fields. Under the name etcd, it adds nothing. */
-void api_add_detail(struct api_reply *out, struct span text);
+/* api_error without the "}\n" at its end, so that the caller can add members. */
+void api_error_open(struct api_reply *out, enum v2_code code, struct span cause, uint64_t index);
+/* api_error with the next step as the field `detail`, because clients of etcd compare the other
+ * fields. An empty one is left out, and so is any under the name etcd. */
+void api_error_with_detail(struct api_reply *out, enum v2_code code, struct span cause,
+                           struct span detail, uint64_t index);
 /* Tells the seconds that a key has left in a header, for a response whose body is a bare value. */
 void api_add_ttl(struct api_reply *out, int64_t ttl_s);
-/* Adds to a refusal which permission a user lacks: as `X-Copse-Lacks: read /web/a`, and in words as
- * the field `detail`. Under the name etcd, the body does not tell that from a wrong password. */
-void api_tell_lack(struct api_reply *out, const struct caller *caller, const struct grant_ask *ask);
+/* HTTP 401, in the form of the routes that need ASK. Unless CALLER is NULL, it says which
+ * permission that user lacks: as `X-Copse-Lacks: read /web/a`, and in words as the field `detail`.
+ * Under the name etcd, the body does not tell that from a wrong password. */
+void api_unauthorized(struct api_reply *out, const struct grant_ask *ask, struct span why,
+                      const struct caller *caller);
 /* Replaces `out` by error 300 with status 503 and Retry-After. */
 void api_try_later(struct api_reply *out, const char *cause);
 /* Refuses a request that finds no memory for its response: for now, or `for_good`. */

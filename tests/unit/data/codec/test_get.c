@@ -154,8 +154,8 @@ TEST(file_at_once)
     struct view v = view_open(tree_new(), SPAN("/d/x"));
     struct buf got = {0};
 
-    render_get_node(&got, v.node, v.path, (struct render_time){NOW, 0});
-    ck_assert_span_eq(buf_as_span(&got), SPAN("{\"action\":\"get\",\"node\":" X "}\n"), "file");
+    render_get_open(&got, v.node, v.path, VALUE_TEXT, FACTS_NONE, (struct render_time){NOW, 0});
+    ck_assert_span_eq(buf_as_span(&got), SPAN("{\"action\":\"get\",\"node\":" X), "file");
     buf_fini(&got);
     view_close(&v);
 }
