@@ -83,11 +83,10 @@ void key_match_prune(const struct key_match *m, const json_t *dir)
     json_array_extend(nodes, kept);
 }
 
-void key_match_advise(const struct session *s, const struct opts *o, const char *key,
-                      enum exit_status status)
+static void advise(const struct session *s, const struct opts *o, const char *key, bool removes,
+                   const char *opening)
 {
     SCOPED(buf) clean = {0}, words = {0}, command = {0};
-    bool removes = strcmp(s->command, "rm") == 0 || strcmp(s->command, "rmdir") == 0;
 
     fetch_tree_clean_key(key, &clean);
 
@@ -105,9 +104,19 @@ void key_match_advise(const struct session *s, const struct opts *o, const char 
                strstr(slash, "/_") != NULL ? " --hidden" : "");
     shell_word(&words, span_of(slash + 1));
     advised_command_add(&command, &s->client.command_start, buf_cstr(&words), dir);
-    fprintf(stderr, "%s* is no pattern in a key. To see what it would match, run: %s",
-            !removes              ? "A "
-            : status == EXIT_FINE ? "Warning: nothing was removed, because "
-                                  : "Nothing was removed, because ",
+    fprintf(stderr, "%s* is no pattern in a key. To see what it would match, run: %s", opening,
             buf_cstr(&command));
+}
+
+void key_match_advise(const struct session *s, const struct opts *o, const char *key)
+{
+    advise(s, o, key, false, "A ");
+}
+
+void key_match_advise_removal(const struct session *s, const struct opts *o, const char *key,
+                              enum exit_status status)
+{
+    advise(s, o, key, true,
+           status == EXIT_FINE ? "Warning: nothing was removed, because "
+                               : "Nothing was removed, because ");
 }

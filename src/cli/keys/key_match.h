@@ -26,5 +26,7 @@ bool key_match_has(const struct key_match *m, struct span key);
 /* Keeps only those nodes below `dir` that match, and the directories that lead to them. */
 void key_match_prune(const struct key_match *m, const json_t *dir);
 /* Call it if `key` is missing. If its name has a star, this prints the command with --match. */
-void key_match_advise(const struct session *s, const struct opts *o, const char *key,
-                      enum exit_status status);
+void key_match_advise(const struct session *s, const struct opts *o, const char *key);
+/* The same after a removal, which is about to end with `status`. */
+void key_match_advise_removal(const struct session *s, const struct opts *o, const char *key,
+                              enum exit_status status);

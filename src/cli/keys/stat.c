@@ -37,6 +37,13 @@ static void print_sorted(struct span text)
     mem_free(lines);
 }
 
+static struct key_query query_of(const struct session *s, const struct opts *o)
+{
+    return (struct key_query){.facts = KEY_FACTS_ALL,
+                              .has_depth = !opts_flag(o, "recursive"),
+                              .omits_values = ls_prints_names(s)};
+}
+
 static enum exit_status print_by_time(struct session *s, const struct opts *o)
 {
     SCOPED(buf) lines = {0};
@@ -46,6 +53,7 @@ static enum exit_status print_by_time(struct session *s, const struct opts *o)
         const struct key_reading r = {.session = s,
                                       .opts = o,
                                       .key = o->args[i],
+                                      .query = query_of(s, o),
                                       .limit = session_limit(s, SESSION_TIME_STEPS)};
 
         if (ls_list(&r, &lines, &f) != 0)
@@ -59,7 +67,7 @@ enum exit_status stat_run(struct session *s, const struct opts *o)
 {
     bool is_sorted = opts_flag(o, "by-time");
 
-    if (is_sorted && !key_read_lists_names(s))
+    if (is_sorted && !ls_prints_names(s))
         return session_refuse("--by-time sorts only the usual lines; leave out --output");
 
     enum exit_status status = key_begin(s, o, (struct session_plan){0});
@@ -67,6 +75,6 @@ enum exit_status stat_run(struct session *s, const struct opts *o)
     if (status == EXIT_FINE && is_sorted)
         return print_by_time(s, o);
     for (size_t i = 0; i < o->args_count && status == EXIT_FINE; i++)
-        status = ls_print(s, o, o->args[i]);
+        status = ls_print(s, o, o->args[i], query_of(s, o));
     return status;
 }

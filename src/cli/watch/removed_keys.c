@@ -4,8 +4,6 @@
 #include "client/requests/fetch_tree.h"
 #include "client/tree/key_path.h"
 
-#include <inttypes.h>
-
 #define EMPTY_ENTRIES_MAX 100 /* of a directory that can count as empty */
 
 /* Sets the empty `part` to what `e` removes of the watched key. Returns false if that is nothing.
@@ -43,12 +41,16 @@ static void spare_newer(json_t *gone, const json_t *node, uint64_t index)
 static void spare_returned(struct session *s, const struct waiter *w, const char *part,
                            uint64_t index, json_t *gone)
 {
-    SCOPED(key_request) r = {.key = part, .base.is_fresh = true};
+    bool reads_tree = w->recursive && w->forever;
+    const struct key_request r = {.key = part,
+                                  .base.is_fresh = true,
+                                  .query = {.needs_quorum = true,
+                                            .is_recursive = reads_tree,
+                                            .limit = reads_tree ? 0 : 1,
+                                            .omits_values = true}};
     SCOPED(event_reply) e = {0};
     SCOPED(fail) f = {0};
 
-    buf_printf(&r.query, "keys&quorum=true&%s",
-               w->recursive && w->forever ? "recursive=true" : "limit=1");
     if (key_request_send(s, &r, &e, NULL, &f) == 0)
         spare_newer(gone, e.node, index);
 }
@@ -71,15 +73,21 @@ static bool lacks_keys(const json_t *node)
  * is the same for an empty directory and for a full one. */
 static bool was_empty(struct session *s, const char *part, uint64_t index)
 {
-    SCOPED(buf) dir = {0};
+    SCOPED(buf) dir = {0}, at = {0};
     SCOPED(event_reply) e = {0};
     SCOPED(fail) f = {0};
 
     buf_printf(&dir, "%s/", part); /* whoever may read only what is in /app may not list /app */
+    buf_u64(&at, index - 1);
 
-    SCOPED(key_request) r = {.key = buf_cstr(&dir), .is_past = true, .base.is_fresh = true};
+    const struct key_request r = {.key = buf_cstr(&dir),
+                                  .base.is_fresh = true,
+                                  .query = {.at = buf_as_span(&at),
+                                            .has_depth = true,
+                                            .depth = 1,
+                                            .limit = EMPTY_ENTRIES_MAX + 1,
+                                            .omits_values = true}};
 
-    buf_printf(&r.query, "at=%" PRIu64 "&depth=1&keys&limit=%d", index - 1, EMPTY_ENTRIES_MAX + 1);
     return key_request_send(s, &r, &e, NULL, &f) == 0 ? lacks_keys(e.node) : fail_is_missing(&f);
 }
 

@@ -18,25 +18,26 @@ static void set_bytes(json_t *node, struct span bytes)
     json_object_set_new(node, "value64", json_stringn_nocheck(buf_cstr(&text), text.len));
 }
 
-/* Reads the key of `node` with the parameter `flag`, as it was at `index`, or as it is now if that
+/* Reads the key of `node` with this query, as it was at `index`, or as it is now if that
  * is 0. Returns -ENODATA if the server has no such value, or another error with `f` set. */
-static int read_key(struct session *s, const json_t *node, const char *flag, uint64_t index,
+static int read_key(struct session *s, const json_t *node, struct key_query query, uint64_t index,
                     struct http_reply *reply, struct fail *f)
 {
     struct time_limit limit = s->client.limit;
     struct key_request r = {
-        .base.limit = &limit, .key = node_text(node, "key").ptr, .is_past = index > 0};
+        .base.limit = &limit, .key = node_text(node, "key").ptr, .query = query};
+    SCOPED(buf) at = {0};
 
     if (!opts_get(s->global, "total-timeout")->set) /* only the default starts again for each */
         limit.end_ns = 0;
     if (index > 0)
-        pair_number(&r.query, "at", index);
-    pair_number(&r.query, "minIndex", node_number(node, "modifiedIndex"));
-    pair_bool(&r.query, flag, true);
+        buf_u64(&at, index);
+    r.query.at = buf_as_span(&at);
+    r.query.has_min_index = true;
+    r.query.min_index = (int64_t)node_number(node, "modifiedIndex");
 
-    int rc = key_request_exchange(s, &r, reply, f);
+    int rc = key_request_exchange(&s->client, &r, reply, f);
 
-    key_request_fini(&r);
     if (rc == 0)
         rc = reply_check(reply, f);
     if (rc == 0)
@@ -52,7 +53,7 @@ static int restore_from_key(struct session *s, json_t *node, struct fail *f)
 {
     SCOPED(http_reply) reply = {0};
     uint64_t modified;
-    int rc = read_key(s, node, "raw", 0, &reply, f);
+    int rc = read_key(s, node, (struct key_query){.is_raw = true}, 0, &reply, f);
 
     if (rc != 0)
         return rc;
@@ -67,13 +68,13 @@ static int restore_from_history(struct session *s, json_t *node, uint64_t index,
 {
     SCOPED(http_reply) listed = {0}, raw = {0};
     SCOPED(event_reply) past = {0};
-    int rc = read_key(s, node, "keys", index, &listed, f);
+    int rc = read_key(s, node, (struct key_query){.omits_values = true}, index, &listed, f);
 
     if (rc != 0 || (rc = reply_event(&listed, &past, f)) != 0)
         return rc;
     if (node_number(past.node, "modifiedIndex") != node_number(node, "modifiedIndex"))
         return -ENODATA;
-    if ((rc = read_key(s, node, "raw", index, &raw, f)) == 0)
+    if ((rc = read_key(s, node, (struct key_query){.is_raw = true}, index, &raw, f)) == 0)
         set_bytes(node, buf_as_span(&raw.body));
     return rc;
 }

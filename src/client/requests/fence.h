@@ -5,7 +5,6 @@
 #include "base/check.h"
 #include "client/httpc/fail.h"
 
-#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,6 +14,5 @@ bool fence_is_set(void);
 bool fence_is_lost(const struct fail *f);
 /* Adds a lock to the environment. */
 void fence_add(struct span key, uint64_t created_index);
-/* Puts a condition for each lock before those in the array CONDITIONS. 0, or ERR_USAGE with the
- * reason in WHY. */
-int fence_add_conditions(json_t *conditions, struct buf *why) CP_MUST_CHECK;
+/* 0 if each line names a lock, or ERR_USAGE with the reason in WHY. */
+int fence_check(struct buf *why) CP_MUST_CHECK;

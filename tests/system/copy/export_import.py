@@ -597,7 +597,7 @@ def test_a_refused_ttl_does_not_stop_the_rest():
     """etcd 3.5 refuses each update of a directory. Here one is to get a TTL, and the other to lose it."""
     with Member() as server:
         def like_3_5(request):
-            if b"prevExist=true&dir=true" in request.body:
+            if "dir=true&prevExist=true" in request.path:
                 request.reply(500, '{"errorCode":300,"message":"Raft Internal Error","cause":"nodePath /1/d : Not a file ()","index":0}')
             else:
                 response = server.ask(request.command, request.path, request.body or None)

@@ -24,7 +24,7 @@ static void note_holders(struct world *w)
 
 void pusher_start(struct world *w, int change)
 {
-    json_t *operations = json_pack("[{ssss}]", "action", "set", "key", "/web");
+    struct key_write write = {.key = SPAN("/web"), .is_dir = true};
 
     w->pusher.is_running = true;
     w->pusher.base = w->tree;
@@ -32,7 +32,8 @@ void pusher_start(struct world *w, int change)
     w->pusher.settings = (struct canary_settings){.stages = {1 + world_below(w, 2), 4},
                                                   .stages_count = 1 + world_below(w, 2),
                                                   .wait_ms = 60000};
-    fleet_init(&w->pusher.fleet, "/status", "", operations);
+    fleet_init(&w->pusher.fleet, "/status", "",
+               &(struct transaction){.writes = &write, .count = 1});
     for (unsigned i = 0; i < w->hosts_count; i++) {
         char key[32];
 
@@ -42,7 +43,6 @@ void pusher_start(struct world *w, int change)
     }
     fleet_make_pools(&w->pusher.fleet);
     canary_init(&w->pusher.canary, &w->pusher.settings, &w->pusher.fleet, w->now_ms);
-    json_decref(operations);
 }
 
 void pusher_kill(struct world *w)

@@ -180,12 +180,12 @@ static void serve(struct canary *c, enum canary_action action, struct buf *text)
 
 static void make_fleet(struct fleet *fleet, struct buf *text)
 {
-    json_t *operations = json_array();
+    SCOPED(transaction) change = {0};
     char key[64];
 
     for (size_t i = 0; i < CP_COUNT(w.changes) && w.changes[i] != NULL; i++)
-        json_array_append_new(operations, json_pack("{ssss}", "key", w.changes[i], "value", "1"));
-    fleet_init(fleet, "/status", "ours", operations);
+        transaction_add(&change, &(struct key_write){.key = span_of(w.changes[i])});
+    fleet_init(fleet, "/status", "ours", &change);
     fleet->pushed = SPAN("/cfg");
     fleet_add_report(fleet, SPAN("/status/junk"), SPAN("{"), 0);
     for (size_t i = 0; i < w.count; i++) {
@@ -195,7 +195,6 @@ static void make_fleet(struct fleet *fleet, struct buf *text)
         fleet_add_report(fleet, span_of(key), buf_as_span(text), ttl_s);
     }
     fleet_make_pools(fleet);
-    json_decref(operations);
 }
 
 enum exit_status push(struct machine *machines, size_t count)
