@@ -129,6 +129,8 @@ def check_facts(member, top, name):
     facts = json.loads(path.read_text("utf-8")).items() if path.exists() else zip(further_requests(top), all_answers(top, name)[FURTHER_AT:])
     for request, answer in facts:
         status, got = member.timeless("/v2/" + request, "root:rootpw")
+        if "forgotten" not in answer:
+            got.pop("forgotten", None)  # 3.1.0 kept the holes of a history, but did not list them
         assert (status, without(got, "expiration")) == (200, without(answer, "expiration")), request
 
 
