@@ -31,7 +31,7 @@ static struct replica *new_member(bool has_facts)
 {
     struct replica *r = replica_new();
 
-    r->state.members.table.level = FEATURE_LEVEL_USED;
+    r->state.members.table.level = FEATURE_LEVEL_BASE;
     past_keep_limit_recent(r->state.store, RECENT_BYTES, START_NS);
     prepare(r, (struct command){.kind = COMMAND_HISTORY,
                                 .history = {PAST_KEEP, SPAN("/d"), .bytes = RULE_BYTES}});

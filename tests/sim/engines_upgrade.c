@@ -1,53 +1,37 @@
-/* Some clusters are founded at the feature level of the last release, and an operator finishes
- * their upgrade at any moment of the run. Keys must have their new facts from that entry on, and
- * none before it. */
+/* Some clusters are founded at feature level 5, and may rise by themselves from any moment of the
+ * run on. Keys must have their new facts from that entry on, and none before it. */
 #include "engines.h"
 
-#include "base/mem.h"
 #include "cluster/engine/requests/raise_level.h"
+#include "cluster/engine/requests/writes.h"
 #include "data/store/node.h"
 
-static bool is_proposed;
 static uint64_t finished_index = NEVER; /* the store index at which keys began to have facts */
 
 void __wrap_raise_level_propose(const struct engine_env *env, const struct state_machine *state,
-                                const struct member_reports *reports, struct writes *writes);
+                                struct member_reports *reports, struct writes *writes);
 void __real_raise_level_propose(const struct engine_env *env, const struct state_machine *state,
-                                const struct member_reports *reports, struct writes *writes);
+                                struct member_reports *reports, struct writes *writes);
 
+static void propose_level(struct writes *writes, uint32_t level)
+{
+    const struct command c = {.kind = COMMAND_LEVEL, .level = level};
+    writes_add_own(writes, command_encode(&c));
+}
+
+/* Until their moment, the members act as those of 3.0.0 did. */
 void __wrap_raise_level_propose(const struct engine_env *env, const struct state_machine *state,
-                                const struct member_reports *reports, struct writes *writes)
+                                struct member_reports *reports, struct writes *writes)
 {
-    static const struct member_reports old_founder = {
-        .n = 1, .peers = {{.has_report = true, .report.version = "3.0.0"}}};
-    __real_raise_level_propose(env, state, sim->weather.upgrades ? &old_founder : reports, writes);
-}
-
-static void on_done(struct proposal *p)
-{
-    is_proposed = false;
-    buf_fini(&p->cause);
-    mem_free(p);
-}
-
-void upgrade_probe(void)
-{
-    if (!sim->weather.upgrades || finished_index != NEVER || is_proposed || sim->settling ||
-        sim->now < sim_mix(sim->seed, 0x17) % sim->chaos_end)
-        return;
-    struct sim_member *m = member_any();
-    if (m == NULL || engine_level(m->engine) < FEATURE_LEVEL_USED)
-        return;
-    struct proposal *p = mem_zalloc(sizeof(*p));
-    p->done = on_done;
-    p->command = command_encode(&(struct command){.kind = COMMAND_LEVEL, .level = FEATURE_LEVEL});
-    is_proposed = engine_propose(m->engine, &p);
-    if (is_proposed) {
-        member_post(m);
-        return;
+    uint32_t level = state->members.table.level;
+    if (!sim->weather.upgrades || sim->now >= sim_mix(sim->seed, 0x17) % sim->chaos_end) {
+        __real_raise_level_propose(env, state, reports, writes);
+    } else if (level == 0 && consensus_role(env->consensus) == CONSENSUS_LEADER) {
+        propose_level(writes, FEATURE_LEVEL_FIRST);
+        propose_level(writes, FEATURE_LEVEL_BASE);
+    } else if (level != 0 && level < FEATURE_LEVEL_BASE) {
+        propose_level(writes, FEATURE_LEVEL_BASE);
     }
-    blob_unref(p->command);
-    mem_free(p);
 }
 
 void upgrade_applied(const struct sim_member *m)

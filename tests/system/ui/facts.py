@@ -9,9 +9,10 @@ import urllib.parse
 
 from lib.harness import wait_for
 from lib.member import Member, NamedEtcd
+from lib.released_program import NEWEST, released_program
 from system.ui.browser import CTRL
 from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, says, settle, show_values, undo
-from system.upgrade.helpers.mixed_versions import upgraded_member
+from system.upgrade.helpers.mixed_versions import member_at_level_5, upgrade
 
 COLUMN = "[...document.querySelectorAll('.values td:nth-child(%d)')].map(e => e.textContent)"
 
@@ -196,9 +197,10 @@ def test_too_many_keys_are_left_to_the_command():
             assert "/app/last" in server.ctl(*shlex.split(command)[3:]).stdout
 
 
-def test_an_unfinished_upgrade_has_no_facts():
-    with upgraded_member() as server:
+def test_a_key_of_feature_level_5_has_no_facts():
+    with member_at_level_5(released_program(NEWEST)) as server:
         indexes = [put(server, "/app/" + name, "1")["modifiedIndex"] for name in "ab"]
+        upgrade(server)
         with Tab(server, "#/app") as page:
             page.click("button.sort")
             has_names(page, "b", "a")
@@ -206,10 +208,6 @@ def test_an_unfinished_upgrade_has_no_facts():
             go(page, "/app/a")
             assert facts_line(page) == ""
             save(page, "2")
-            says(page, "pre.value", "2")
-            copy(page, "duplicate", "/app/c")
-            server.ctl("member", "finish-upgrade")
-            save(page, "3")
             says(page, ".facts", "version 1 · last write ")
 
 

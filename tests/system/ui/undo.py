@@ -5,7 +5,6 @@ import sys
 
 from lib.member import Member
 from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, undo
-from system.upgrade.helpers.mixed_versions import upgraded_member
 
 HOUR = 3600
 DETAILS = "[...document.querySelectorAll('.transaction')].map(e => e.querySelector('.details')?.textContent ?? '')"
@@ -169,18 +168,17 @@ def test_rename_says_first_that_its_undo_would_split_a_directory():
 
 
 def test_the_undo_of_a_rename_leads_to_the_old_name():
-    for server in Member(), upgraded_member():
-        with server, Tab(server) as page:
-            put(server, "/old/k", "1")
-            begin_rename(page, "/old", "/new")
-            page.press("Enter")
-            page.wait("document.querySelector('.heading h1')?.textContent === '/new/'")
-            assert final_offers(page) == "Undo this rename"
-            page.activate("button.undo")
-            says(page, "dialog", "Undo the rename of /old at index")
-            page.activate("dialog button.main")
-            page.wait("document.querySelector('.heading h1')?.textContent === '/old/'")
-            assert list(nodes_of(server)) == ["", "old", "old/k"]
+    with Member() as server, Tab(server) as page:
+        put(server, "/old/k", "1")
+        begin_rename(page, "/old", "/new")
+        page.press("Enter")
+        page.wait("document.querySelector('.heading h1')?.textContent === '/new/'")
+        assert final_offers(page) == "Undo this rename"
+        page.activate("button.undo")
+        says(page, "dialog", "Undo the rename of /old at index")
+        page.activate("dialog button.main")
+        page.wait("document.querySelector('.heading h1')?.textContent === '/old/'")
+        assert list(nodes_of(server)) == ["", "old", "old/k"]
 
 
 def test_a_message_does_not_make_a_rename():

@@ -1,18 +1,18 @@
 #!/usr/bin/env python3
 # suites: slow long
-"""The whole of doc/upgrade.md with clients at work and leaders that are killed: to this version, back, to this version again, and finish."""
+"""The whole of doc/upgrade.md with clients at work and leaders that are killed: to this version, back, and to this version again.
+The cluster begins at feature level 5, and rises on the way."""
 import os
 import pathlib
 import sys
 
-from lib.background import Background
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
-from lib.member import Member, copse
-from lib.released_program import LEVEL_5, NEWEST, released_program
+from lib.member import Member
+from lib.released_program import NEWEST, released_program
 from system.disk.helpers.slow_disk import frozen_disk, launch_on_slow_disk
 from system.upgrade.helpers.busy_clients import BusyClients
-from system.upgrade.helpers.mixed_versions import start_known
+from system.upgrade.helpers.mixed_versions import level, restore_at_level_5, start_known
 
 NEW = os.path.abspath(Member.program)
 
@@ -22,31 +22,15 @@ def endpoints(g):
 
 
 def start_at_level_5(g, program):
-    """Starts a cluster of PROGRAM whose last upgrade is not finished."""
+    restore_at_level_5(*g.all)
     for m in g.all:
-        m.program = released_program(LEVEL_5)
-    start_known(g)
-    for m in g.all:
-        assert m.stop() == 0
         m.program = program
     start_known(g)
+    assert level(g.all[0]) == 5
 
 
-def finishing(g):
-    return Background([NEW, "--endpoints", endpoints(g), "member", "finish-upgrade"])
-
-
-def level(m):
-    wait_for(lambda: m.read("/v2/keys/?quorum=true"), "there is no quorum")
-    return m.read("/v2/status")["featureLevel"]
-
-
-def check_finish_after_a_kill(g, status):
-    """STATUS is that of the command which the kill has met. If that has failed, it is enough to repeat it."""
-    assert status != 0 or [level(m) for m in g.all] == [6, 6, 6]
-    wait_for(lambda: copse("--endpoints", endpoints(g), "member", "finish-upgrade")[0] == 0, "the upgrade cannot be finished")
-    assert [level(m) for m in g.all] == [6, 6, 6]
-    g.all[0].insist("/closed", "x&mode=600")
+def wait_for_level_6(g):
+    wait_for(lambda: [level(m) for m in g.all] == [6, 6, 6], "the level does not rise")
 
 
 def check_that_members_agree(g):
@@ -73,33 +57,31 @@ def test_nothing_is_lost_or_done_twice(old):
                 clients.go_on()
                 if m is g.all[1]:
                     kill_the_leader()
-            assert [level(m) for m in g.all] == [5, 5, 5]
+            wait_for_level_6(g)
             clients.switch_to(program)
-        with finishing(g) as finish:
-            kill_the_leader()
-            check_finish_after_a_kill(g, finish.ended())
-        kill_the_leader()
-        clients.switch_to(NEW)
         print(clients.check())
         check_that_members_agree(g)
 
 
-def test_the_leader_is_killed_while_it_stores_the_end_of_the_upgrade(old):
+def test_the_leader_is_killed_while_it_stores_the_new_level(old):
     with Cluster(3, "--election-timeout", "3000") as g:  # an election would write too
         start_at_level_5(g, old)
-        g.all[0].insist("/k", "old")
-        for m in g.all:
+        a, b, c = g.all
+        wait_for(lambda: all(m["clientURLs"] for m in a.members()), "a member has not published itself")
+        assert c.stop() == 0
+        for m in a, b:
             assert m.stop() == 0
             m.program = NEW
             launch_on_slow_disk(g, m, HOLD_NO_WRITES="1")
-        assert copse("--endpoints", endpoints(g), "status", "--wait", "2m")[0] == 0
+        a.insist("/k", "old")
         leader = g.leader()
-        with frozen_disk(g), finishing(g) as finish:
+        with frozen_disk(g):
+            g.launch(c)
             wait_for(pathlib.Path(g.top, "held").exists, "no member stores anything")
             leader.kill()
-            assert finish.ended() != 0
         g.start(leader)
-        check_finish_after_a_kill(g, finish.returncode)
+        wait_for_level_6(g)
+        a.insist("/closed", "x&mode=600")
         check_that_members_agree(g)
         assert leader.get("/k") == "old"
 

@@ -148,17 +148,14 @@ def install(day, program):
 
 @step(MEMBER_IS_AWAY)
 def upgrade(day):
-    """If the day has already had an upgrade, it goes back first, and in the end finishes the upgrade."""
-    goes_back = day.program != day.previous
-    if goes_back:
+    """If the day has already had an upgrade, it goes back first."""
+    if day.program != day.previous:
         day.story.append("  go back to the previous release")
         install(day, day.previous)
         day.check_logs([MEMBER_IS_AWAY], len(day.faults))
     day.story.append("  install this release")
     day.type("backup", "backup", "before-upgrade.jsonl", asked=day.asked())
     install(day, os.environ["COPSE"])
-    if goes_back:
-        day.type("root", "member", "finish-upgrade", asked=day.asked())
 
 
 @step(MEMBER_IS_AWAY, ALL_ARE_AWAY, CLUSTER_ID_IS_NEW)

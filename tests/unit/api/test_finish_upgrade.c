@@ -19,7 +19,7 @@ static const struct {
 TEST(it_needs_the_newest_list_and_a_new_version_in_each_report, .times = CP_COUNT(rows))
 {
     struct api_result out;
-    engine.level = FEATURE_LEVEL_USED;
+    engine.level = FEATURE_LEVEL_BASE;
     engine.shared = rows[_i].may_lag;
     engine.own_status = rows[0].other;
     engine.other_status = rows[_i].other;
@@ -39,12 +39,12 @@ TEST(it_needs_the_newest_list_and_a_new_version_in_each_report, .times = CP_COUN
 }
 
 /* The real engine holds the write while a new cluster has no level yet. */
-TEST(a_mode_is_refused_only_at_the_level_that_does_not_rise_by_itself, .times = 3)
+TEST(a_mode_is_refused_only_at_the_level_that_can_last, .times = 3)
 {
-    static const uint32_t levels[] = {0, FEATURE_LEVEL_USED, FEATURE_LEVEL};
+    static const uint32_t levels[] = {0, FEATURE_LEVEL_BASE, FEATURE_LEVEL};
     engine.level = levels[_i];
     struct api_reply r = reply_to(
         &(struct api_request){.method = V2_M_PUT, .target = SPAN("/v2/keys/k?value=1&mode=600")});
-    ck_assert_int_eq(r.status, engine.level == FEATURE_LEVEL_USED ? 400 : 201);
+    ck_assert_int_eq(r.status, engine.level == FEATURE_LEVEL_BASE ? 400 : 201);
     api_reply_fini(&r);
 }
