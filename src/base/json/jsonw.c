@@ -215,12 +215,25 @@ void jsonw_text(struct buf *b, struct span s)
     buf_char(b, '"');
 }
 
+/* The offset of the first byte from AT on that is not ASCII. */
+static size_t skip_ascii(const unsigned char *p, size_t at, size_t len)
+{
+    for (uint64_t word; len - at >= 8; at += 8) {
+        memcpy(&word, p + at, 8);
+        if ((word & EACH(0x80)) != 0)
+            break;
+    }
+    while (at < len && p[at] < 0x80)
+        at++;
+    return at;
+}
+
 bool jsonw_is_utf8(struct span s)
 {
     const unsigned char *p = (const unsigned char *)s.ptr;
 
-    for (size_t at = 0; (at = skip_clean(p, at, s.len)) < s.len;) {
-        size_t n = class_of[p[at]] == WIDE ? jsonw_wide_len(p + at, s.len - at) : 1;
+    for (size_t at = 0; (at = skip_ascii(p, at, s.len)) < s.len;) {
+        size_t n = jsonw_wide_len(p + at, s.len - at);
 
         if (n == 0)
             return false;

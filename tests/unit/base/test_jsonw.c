@@ -255,3 +255,17 @@ TEST(times_with_fixed_digits)
                                    "2025-11-20T23:51:07.000000000Z");
     buf_fini(&b);
 }
+
+TEST(utf8_is_checked_at_each_offset, .times = 19)
+{
+    char text[] = "\"plain\"\tASCII\\text<>";
+
+    ck_assert(jsonw_is_utf8(SPAN(text)));
+    text[_i] = '\xc3';
+    ck_assert(!jsonw_is_utf8(SPAN(text)));
+    ck_assert(!jsonw_is_utf8(span_make(text, (size_t)_i + 1)));
+    text[_i + 1] = '\xa9';
+    ck_assert(jsonw_is_utf8(SPAN(text)));
+    text[_i] = 'a';
+    ck_assert(!jsonw_is_utf8(SPAN(text)));
+}
