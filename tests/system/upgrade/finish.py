@@ -121,6 +121,14 @@ def test_the_last_release_at_level_5_loses_no_mode(old):
         assert m.node("/secret?facts")["mode"] == "600"
 
 
+def test_the_last_release_at_level_5_adds_nothing_without_its_window(old):
+    with member_at_level_5(old) as m:
+        assert "finish-upgrade" in m.ctl("incr", "--window", "1h", "/n", status=4).stderr and m.node("/n") is None
+        assert m.ctl("incr", "/n").stdout == "1\n"
+        finish(m)
+        assert m.ctl("incr", "--window", "1h", "/n").stdout == "2\n" and m.node("/n")["ttl"] <= 3600
+
+
 def test_a_single_server_rises_before_it_serves(old):
     """The changes from before keep their kinds."""
     with member_at_level_5(old) as m:
