@@ -4,7 +4,6 @@
 #include "base/num.h"
 #include "base/proto/v2.h"
 #include "client/requests/key_request.h"
-#include "client/session/print.h"
 #include "client/terminal/preview.h"
 
 #include <errno.h>
@@ -196,10 +195,4 @@ bool exact_values_of_list(struct session *s, json_t *changes)
         restore_old_value(s, change);
     }
     return had_lost;
-}
-
-void exact_values_print_changes(struct session *s, const json_t *response)
-{
-    (void)exact_values_of_list(s, json_object_get(response, "changes"));
-    print_json(response);
 }

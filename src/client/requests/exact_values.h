@@ -1,5 +1,5 @@
 /* Gets the bytes of values that a response has lost, because JSON can hold only UTF-8. A read
- * avoids the loss with the parameter value64, unless the server is etcd or 3.0.0. But an event is
+ * avoids the loss with the parameter value64, unless the server is etcd. But an event is
  * rendered once for all clients, so its value must be read again, from the key or from the key
  * history.
  *
@@ -27,5 +27,3 @@ void exact_values_or_warn(struct session *s, struct event_reply *e, const struct
 /* For a JSON list of changes that is printed as it is. A value that stays lost becomes null, with a
  * warning. Returns whether the list had lost any. */
 bool exact_values_of_list(struct session *s, json_t *changes);
-/* Prints a response of the key history as JSON. Only one from 3.0.0 can have lost values. */
-void exact_values_print_changes(struct session *s, const json_t *response);

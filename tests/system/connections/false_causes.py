@@ -86,8 +86,17 @@ def test_a_failed_read_does_not_make_the_server_too_old():
         assert m.ask("PUT", "/v2/keys/d/binary?raw", b"\xff").status == 201
         said = gateway.before("GET /v2/keys/d/?hidden", UNAVAILABLE).ctl("export", "/d", status=4).stderr
         assert "cannot list hidden keys" not in said
-        gateway.before("GET /v2/keys/d/?facts", (200, m.ask("GET", "/v2/keys/d").body))  # without value64, as from 3.0.0
-        assert "/d/binary" not in gateway.before("GET /v2/keys/d/binary", lambda: m.ctl("rm", "-q", "/d/binary")).ctl("export", "/d").stdout
+
+
+def test_a_damaged_value_is_never_taken_for_exact():
+    with Member() as m, Stepper(m) as gateway:
+        assert m.ask("PUT", "/v2/keys/d/binary?raw", b"\xff").status == 201
+        plain = m.ask("GET", "/v2/keys/d?etag")  # without value64, as from etcd
+        listing = 200, plain.body, *((name, plain.headers[name]) for name in ("ETag", "X-Etcd-Index"))
+        done = gateway.before("GET /v2/keys/d/?", listing).ctl("export", "--hidden", "/d", status=4)
+        assert '{"key":"/d/binary","omitted":true}' in done.stdout and "left out, not UTF-8: /d/binary" in done.stderr
+        said = gateway.before("GET /v2/keys/d/?", listing).ctl("cp", "-r", "/d", "/e", status=4).stderr
+        assert "cannot send binary values" in said and m.node("/e") is None
 
 
 def test_localhost_without_ipv6():
