@@ -36,6 +36,7 @@ endif
 fuzzers := $(basename $(call in_tree,tests/fuzz/fuzz_*.c))
 $(foreach fuzzer,$(fuzzers),$(call program,$(fuzzer),$(fuzzer).c $(if $(FUZZ_LDFLAGS),,tests/fuzz/replay.c),$(src_copse_LDADD)))
 $(call link,tests/fuzz/fuzz_http,tests/fuzz/http_*.c tests/unit/api/fake_engine.c)
+$(call link,tests/fuzz/fuzz_nodes,tests/unit/client/tree/node_twin.c)
 $(call link,tests/fuzz/fuzz_request,tests/unit/api/fake_*.c)
 $(foreach name,command txn,$(call link,tests/fuzz/fuzz_$(name),tests/fuzz/sample_member.c))
 $(foreach name,command txn load recent,$(call link,tests/fuzz/fuzz_$(name),tests/fuzz/past_checks.c))

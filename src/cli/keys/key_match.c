@@ -3,7 +3,6 @@
 
 #include "base/shell_word.h"
 #include "client/requests/fetch_tree.h"
-#include "client/servers/reply.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -15,12 +14,12 @@ static struct path_patterns patterns_of(const struct opts *o)
     return (struct path_patterns){given->items, given->items_count};
 }
 
-struct key_match key_match_of(const struct opts *o, const char *dir)
+struct key_filter key_match_of(const struct opts *o, const char *dir)
 {
     SCOPED(buf) top = {0};
 
     fetch_tree_clean_key(dir, &top);
-    return (struct key_match){patterns_of(o), .top_bytes = top.len > 1 ? top.len : 0};
+    return (struct key_filter){patterns_of(o), .top_bytes = top.len > 1 ? top.len : 0};
 }
 
 enum exit_status key_match_check(const struct opts *o)
@@ -50,37 +49,13 @@ static bool is_only_wildcards(const char *pattern)
 
 bool key_match_takes_whole_store(const struct opts *o, const char *dir)
 {
-    struct key_match m = key_match_of(o, dir);
+    struct key_filter m = key_match_of(o, dir);
 
     for (size_t i = 0; i < m.patterns.count && m.top_bytes == 0; i++) {
         if (is_only_wildcards(m.patterns.items[i]))
             return true;
     }
     return false;
-}
-
-bool key_match_has(const struct key_match *m, struct span key)
-{
-    return key.len > m->top_bytes && path_patterns_match(m->patterns, span_from(key, m->top_bytes));
-}
-
-void key_match_prune(const struct key_match *m, const json_t *dir)
-{
-    json_t *nodes = json_object_get(dir, "nodes"), *node;
-    json_auto_t *kept = json_array();
-    size_t i;
-
-    json_array_foreach(nodes, i, node)
-    {
-        bool matches = key_match_has(m, node_text(node, "key"));
-
-        if (!matches)
-            key_match_prune(m, node);
-        if (matches || json_array_size(json_object_get(node, "nodes")) > 0)
-            json_array_append(kept, node);
-    }
-    json_array_clear(nodes);
-    json_array_extend(nodes, kept);
 }
 
 static void advise(const struct session *s, const struct opts *o, const char *key, bool removes,

@@ -10,7 +10,7 @@
  * quirk: among past events, a watch of /web2 also finds the removal of /web. */
 static bool find_part(const struct waiter *w, const struct event_reply *e, struct buf *part)
 {
-    struct span dir = node_text(e->node, "key");
+    struct span dir = e->node->key;
 
     fetch_tree_clean_key(w->key, part);
     if (!key_path_is_below(dir, buf_as_span(part)))
@@ -26,14 +26,12 @@ bool removed_keys_concern(const struct waiter *w, const struct event_reply *e)
     return find_part(w, e, &part);
 }
 
-static void spare_newer(json_t *gone, const json_t *node, uint64_t index)
+static void spare_newer(json_t *gone, const struct key_node *node, uint64_t index)
 {
-    const json_t *child;
-    size_t i;
-
-    if (!node_is_dir(node) && node_number(node, "modifiedIndex") > index)
-        json_object_del(gone, json_text(json_object_get(node, "key")));
-    json_array_foreach(json_object_get(node, "nodes"), i, child) spare_newer(gone, child, index);
+    if (!node->is_dir && node->modified > index)
+        json_object_del(gone, node->key.ptr);
+    for (const struct key_node *child = node->nodes; child != NULL; child = child->next)
+        spare_newer(gone, child, index);
 }
 
 /* A tree that is swapped in is first removed, and then written, although no read finds it missing.
@@ -56,17 +54,15 @@ static void spare_returned(struct session *s, const struct waiter *w, const char
 }
 
 /* Whether `node` is a directory that has no key, or only hidden ones as its own entries. */
-static bool lacks_keys(const json_t *node)
+static bool lacks_keys(const struct key_node *node)
 {
-    const json_t *entries = json_object_get(node, "nodes"), *entry;
-    size_t i;
+    size_t entries = 0;
 
-    json_array_foreach(entries, i, entry)
-    {
-        if (!node_is_dir(entry) || node_number(entry, "count") > 0)
+    for (const struct key_node *entry = node->nodes; entry != NULL; entry = entry->next) {
+        if (!entry->is_dir || entry->count > 0 || ++entries > EMPTY_ENTRIES_MAX)
             return false;
     }
-    return node_is_dir(node) && json_array_size(entries) <= EMPTY_ENTRIES_MAX;
+    return node->is_dir;
 }
 
 /* Whether the key history shows that `part` had no keys before the change `index`. The event itself
@@ -93,7 +89,7 @@ static bool was_empty(struct session *s, const char *part, uint64_t index)
 
 void removed_keys_queue(struct session *s, struct waiter *w, const struct event_reply *e)
 {
-    uint64_t index = node_number(e->node, "modifiedIndex");
+    uint64_t index = e->node->modified;
     SCOPED(buf) part = {0};
 
     if (!find_part(w, e, &part))

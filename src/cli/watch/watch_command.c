@@ -34,9 +34,9 @@ static bool needs_heading(const struct session *s, const struct opts *o, const s
 
     fetch_tree_clean_key(w->key, &key);
 
-    bool is_below = key_path_is_below(node_text(e->node, "key"), buf_as_span(&key));
+    bool is_below = key_path_is_below(e->node->key, buf_as_span(&key));
 
-    return (is_below || node_is_dir(e->node)) && strcmp(s->output, "simple") == 0;
+    return (is_below || e->node->is_dir) && strcmp(s->output, "simple") == 0;
 }
 
 static enum exit_status show(struct session *s, const struct opts *o, const struct waiter *w,
@@ -49,7 +49,7 @@ static enum exit_status show(struct session *s, const struct opts *o, const stru
     else if (exact_values_of_event(s, e, &f) != 0)
         return session_fail(&f, EXIT_SERVER);
     if (needs_heading(s, o, w, e)) {
-        struct span key = node_text(e->node, "key");
+        struct span key = e->node->key;
 
         printf("[%s] ", e->action);
         fwrite(key.ptr, 1, key.len, stdout);
@@ -94,9 +94,9 @@ enum exit_status watch_run(struct session *s, const struct opts *o)
             break;
         shown = wait_reports(&w, &e);
         if (shown) {
+            known_keys_note(&w.known, &e); /* with the value as a later state would have it */
             status = show(s, o, &w, &e);
-            has_left_out = has_left_out || node_has_lost_bytes(e.node);
-            known_keys_note(&w.known, &e);
+            has_left_out = has_left_out || e.node->has_lost_bytes;
         }
         event_reply_fini(&e);
     }

@@ -1,9 +1,35 @@
 #include "client/tree/tree.h"
 
 #include "base/mem.h"
+#include "base/rfc3339.h"
 #include "client/tree/key_path.h"
 
 #include <stdlib.h>
+
+struct tree_node tree_node_of(const struct key_node *node)
+{
+    struct tree_node packed = {.key = node->key,
+                               .value = node->value,
+                               .modified = node->modified,
+                               .ttl_s =
+                                   (node->ttl_s > 0 ? (uint64_t)node->ttl_s : 0) & TREE_TTL_MAX_S,
+                               .is_dir = node->is_dir,
+                               .is_empty = !node->has_children,
+                               .damaged_key = node->has_lost_name,
+                               .damaged_value = node->has_lost_bytes,
+                               .is_partial = node->count > 0 || (!node->is_dir && !node->has_value),
+                               .is_leased = node->is_leased};
+
+    if (node->expiration.len > 0)
+        packed.has_expiration = rfc3339_read(node->expiration, &packed.expires_ns);
+    if (node->mode.len > 0) {
+        unsigned mode = KEY_RECORDED | KEY_CLOSED; /* if a later version has other names */
+
+        (void)key_mode_read(node->mode, &mode);
+        packed.mode = mode & KEY_MODE_ALL;
+    }
+    return packed;
+}
 
 struct tree_node *tree_add_borrowed(struct tree *tree, const struct tree_node *node)
 {

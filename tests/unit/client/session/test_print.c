@@ -90,15 +90,15 @@ TEST(formats, .times = CP_COUNT(rows))
 static void check_names(struct listed_names marks, const char *response, const char *lines)
 {
     for (size_t cut = 0; cut < strlen(response); cut++) {
-        struct listed_names names = marks;
+        struct listing listing = {0};
         struct buf text = {0};
 
-        listed_names_take(&names, span_make(response, cut), &text);
-        ck_assert(!names.is_complete || response[cut] == '\n');
-        listed_names_take(&names, span_of(response + cut), &text);
-        ck_assert(names.is_complete);
+        listed_names_take(&marks, &listing, span_make(response, cut), &text);
+        ck_assert(!listing_has_ended(&listing) || response[cut] == '\n');
+        listed_names_take(&marks, &listing, span_of(response + cut), &text);
+        ck_assert(listing.place == LISTING_COMPLETE);
         ck_assert_str_eq(buf_cstr(&text), lines);
-        listed_names_fini(&names);
+        listing_fini(&listing);
         buf_fini(&text);
     }
 }
