@@ -224,12 +224,13 @@ def a_restore_stops_no_write() -> None:
 def patroni_works_after_a_rebuild() -> None:
     """Writes may fail, because Patroni cannot be paused while the cluster has no majority."""
     count = rows()
-    OPERATOR.type("majority-lost", 1, 2)
+    OPERATOR.type("rebuild-init", 1, 3)
+    OPERATOR.type("majority-lost", 1, 1)
     OPERATOR.type("restart-patroni")
     for host in MEMBERS[1:]:
         joining = Operator(run, ["m1", host])
         joining.texts = {"m2 10.0.0.2": f"{host} {ADDRESSES[host]}"}
-        joining.type("majority-lost", 4, 5)
+        joining.type("majority-lost", 3, 4)
     all_members_are_up()
     primary()
     eventually(PSQL + "'insert into orders default values'")
