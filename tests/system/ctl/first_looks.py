@@ -111,6 +111,7 @@ def default_member():
 
 def test_help():
     options = "\n`copse help options` lists the options for connecting, such as --endpoints.\n"
+    replacement = '"Replace a member" in repair.md..."Replace a member" in by-hand.md'
     check_all([
         Row("help", 0, "\nusage: copse ...\n  restore ", "\n  restore ...\n  --endpoints URLS "),
         Row("help get", 0, "\nusage: copse get [options] KEY...\n\nexamples:\n  copse get ...\noptions:...  --min-index INDEX ..." + options,
@@ -120,12 +121,17 @@ def test_help():
         Row("member add -h", 0, "usage: copse member add [options] NAME PEER-URL\n\nexample:\n", "usage: etcdctl member add NAME PEER-URL\n"),
         Row("service continue-alone -h", 0, "usage: copse service continue-alone [options] --without HOSTS\n", "] --without HOSTS"),
         Row("help options", 0, "\n  --output, -o FORMAT ...(default simple)", "a member, before the command:\n"),
+        Row("help options", 0, "\nvariables...\n  COPSE_USERNAME ...\n  COPSE_PASSWORD_FILE ...\n  COPSE_PASSWORD "),
         Row("help serve", 0, '(default "default")', "No help topic", 3),
         Row("help pull", 0, "\nwhat to read:\n  --layer [NAME=]KEY ", "\nwhat to read:\n"),
         Row("--version", 0, "API version: 2", "etcdctl version: "),
         Row("gte /a", 3, "Error:  unknown command 'gte'; did you mean get?\n`copse help` lists", "No help topic for 'gte'"),
         Row("put /a 1", 3, "'put'; did you mean set?\n"),
         Row("member ad", 3, "'ad'; did you mean add?\n`copse help member` lists"),
+        Row("member replace m3", 3, "'replace'\n`copse init DIR --replace NAME` ..." + replacement, "No help topic for 'replace'\n"),
+        Row("help member replace", 3, replacement, "usage: etcdctl member COMMAND", 0),
+        Row("user replace", 3, "'replace'\n`copse help user` lists"),
+        Row("member env", 3, "'env'\n`copse help member` lists"),
         Row("help nope", 3, "unknown command 'nope'\n"),
     ])
 
