@@ -126,8 +126,8 @@ def test_register_with_a_command(shell, m):
 def test_watch_with_a_command(shell, m):
     words = "watch", "--after-index", str(m.put("/watched")), "/watched"
     m.put("/watched", "new")
-    done = m.ctl(*words, "--", "sh", "-c", "true")
-    assert done.stdout == "new\n" and not hints(m, m.ctl(*words, "/other").stderr)
+    done = m.ctl(*words, "--", "sh", "-c", "true", status=1)
+    assert done.stdout == "" and not hints(m, m.ctl(*words, "/other", status=1).stderr)
     line, = hints(m, done.stderr, KEY="/watched", COMMAND="echo has run")
     for guess in "watch --exec true /watched", "watch /watched --exec true", "watch --exec=true /watched":
         assert hints(m, m.ctl(*guess.split(), status=1).stderr, KEY="/watched", COMMAND="echo has run")[0] == line
