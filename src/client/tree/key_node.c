@@ -41,6 +41,7 @@ static const struct field {
     FIELD("leased", FIELD_FLAG, is_leased),
     FIELD("count", FIELD_NUMBER, count),
     FIELD("value64", FIELD_VALUE64, value),
+    FIELD("action", FIELD_TEXT, action),
 };
 
 _Static_assert(CP_COUNT(fields) <= KEY_NODE_FIELDS_MAX, "the reader has a buffer for each field");
@@ -256,6 +257,24 @@ void key_node_read_head(struct key_node_reader *r, struct key_node *out)
     out->is_filtered = !matches(&r->filter, out->key);
 }
 
+static struct key_node *read_held(struct key_node_reader *r, size_t level);
+
+/* Appends the rest of an array to the list that has this `end`, and returns its new end. */
+static struct key_node **read_items(struct key_node_reader *r, struct key_node **end, size_t level)
+{
+    while (gojson_cursor_next_item(&r->json)) {
+        struct key_node *node = read_held(r, level);
+
+        if (node == NULL || (node->is_filtered && node->nodes == NULL)) {
+            key_node_free(node);
+        } else {
+            *end = node;
+            end = &node->next;
+        }
+    }
+    return end;
+}
+
 static struct key_node *read_held(struct key_node_reader *r, size_t level)
 {
     if (gojson_cursor_peek(&r->json) != '{') {
@@ -273,16 +292,7 @@ static struct key_node *read_held(struct key_node_reader *r, size_t level)
     key_node_read_head(r, node);
     own_texts(node);
     for (bool is_in_list = node->has_children; is_in_list; own_texts(node)) {
-        while (gojson_cursor_next_item(&r->json)) {
-            struct key_node *child = read_held(r, level + 1);
-
-            if (child == NULL || (child->is_filtered && child->nodes == NULL)) {
-                key_node_free(child);
-            } else {
-                *end = child;
-                end = &child->next;
-            }
-        }
+        end = read_items(r, end, level + 1);
         is_in_list = key_node_read_tail(r, node);
     }
     return node;
@@ -291,4 +301,12 @@ static struct key_node *read_held(struct key_node_reader *r, size_t level)
 struct key_node *key_node_read_held(struct key_node_reader *r)
 {
     return read_held(r, 1);
+}
+
+struct key_node *key_node_read_siblings(struct key_node_reader *r)
+{
+    struct key_node *first = NULL;
+
+    (void)read_items(r, &first, 1);
+    return first;
 }

@@ -15,7 +15,7 @@
 
 /* A held node may have so many levels, including its own. A listing has no such limit. */
 #define KEY_NODE_LEVELS_MAX 1024
-#define KEY_NODE_FIELDS_MAX 16
+#define KEY_NODE_FIELDS_MAX 24
 
 /* A field that the response lacks, or has with another type, is empty or 0. */
 struct key_node {
@@ -23,6 +23,7 @@ struct key_node {
     struct span value;
     struct span expiration, modified_time; /* in RFC 3339 */
     struct span mode;                      /* as in key_mode_name */
+    struct span action; /* only in an operation of a trial, which has the fields of a node */
     uint64_t created, modified, version;
     uint64_t count; /* the keys in a directory at which `depth` has ended the listing */
     int64_t ttl_s;  /* what is left, by the server's clock */
@@ -52,7 +53,7 @@ void key_node_free(struct key_node *node);
 /* Whether the value is unfit to be shown as text: it has a NUL or U+FFFD, or is not UTF-8. */
 bool key_node_is_binary(const struct key_node *node);
 
-/* ---- reading, for listing.c and event_reply.c ---- */
+/* ---- reading, for listing.c, event_reply.c and reply.c ---- */
 
 /* The option --match. Without patterns, every key matches. */
 struct key_filter {
@@ -79,3 +80,5 @@ bool key_node_read_tail(struct key_node_reader *r, struct key_node *node);
 /* Passes the next value, and returns it as a held node, or NULL if it is no object. Of the nodes
  * below, it keeps those that match the filter, and the directories that lead to them. */
 struct key_node *key_node_read_held(struct key_node_reader *r);
+/* The same for the rest of an array that the cursor has entered. Returns the first of its nodes. */
+struct key_node *key_node_read_siblings(struct key_node_reader *r);

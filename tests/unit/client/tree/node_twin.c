@@ -13,7 +13,8 @@
 
 static void describe(struct buf *out, const struct key_node *n, size_t depth)
 {
-    const struct span texts[] = {n->key, n->value, n->expiration, n->modified_time, n->mode};
+    const struct span texts[] = {n->key,           n->value, n->expiration,
+                                 n->modified_time, n->mode,  n->action};
 
     for (size_t i = 0; i < CP_COUNT(texts); i++) {
         buf_printf(out, "%zu:", texts[i].len);
@@ -92,6 +93,7 @@ static void describe_json(struct buf *out, json_t *whole, const json_t *changed,
                          .expiration = text_of(node, "expiration"),
                          .modified_time = text_of(node, "modifiedTime"),
                          .mode = text_of(node, "mode"),
+                         .action = text_of(node, "action"),
                          .created = number_of(node, "createdIndex"),
                          .modified = number_of(node, "modifiedIndex"),
                          .version = number_of(node, "version"),

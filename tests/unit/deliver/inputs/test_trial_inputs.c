@@ -35,20 +35,20 @@ static struct tree_node next_node(struct span *words)
         .key = span_eq(key, SPAN(".")) ? SPAN("") : key, .value = word, .is_dir = is_dir};
 }
 
-static json_t *operations_of(struct span words)
+static struct key_node *operations_of(struct span words)
 {
-    json_t *all = json_array();
+    struct key_node *first = NULL;
 
-    while (words.len > 0) {
+    for (struct key_node **end = &first; words.len > 0; end = &(*end)->next) {
         struct tree_node n = next_node(&words);
         bool deletes = n.key.ptr[0] == '-';
 
-        json_array_append_new(
-            all, json_pack("{s:s, s:s%, s:s%, s:b}", "action", deletes ? "delete" : "set", "key",
-                           n.key.ptr + deletes, n.key.len - deletes, "value",
-                           n.is_dir ? "" : n.value.ptr, n.value.len, "dir", n.is_dir));
+        *end = key_node_copy(&(struct key_node){.action = span_of(deletes ? "delete" : "set"),
+                                                .key = span_from(n.key, deletes),
+                                                .value = n.value,
+                                                .is_dir = n.is_dir});
     }
-    return all;
+    return first;
 }
 
 static void check_content(const struct tree_node *top, struct span want)
