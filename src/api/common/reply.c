@@ -155,18 +155,26 @@ static void tell_lack(struct api_reply *out, const struct caller *caller, const 
     buf_lit(header, "\r\n");
 }
 
+void api_unauthorized_error(struct api_reply *out, const struct grant_ask *ask, struct span why,
+                            const struct caller *caller)
+{
+    api_error_open(out, V2_UNAUTHORIZED, why, 0);
+    if (caller != NULL)
+        tell_lack(out, caller, ask);
+    buf_lit(&out->body, "}\n");
+}
+
 void api_unauthorized(struct api_reply *out, const struct grant_ask *ask, struct span why,
                       const struct caller *caller)
 {
-    bool is_about_keys = ask->need == GRANT_READ || ask->need == GRANT_WRITE;
-
-    if (is_about_keys)
-        api_error_open(out, V2_UNAUTHORIZED, why, 0);
-    else
-        open_message(out, 401, why);
+    if (ask->need == GRANT_READ || ask->need == GRANT_WRITE) {
+        api_unauthorized_error(out, ask, why, caller);
+        return;
+    }
+    open_message(out, 401, why);
     if (caller != NULL)
         tell_lack(out, caller, ask);
-    buf_span(&out->body, is_about_keys ? SPAN("}\n") : SPAN("}"));
+    buf_char(&out->body, '}');
 }
 
 void api_try_later(struct api_reply *out, const char *cause)

@@ -28,6 +28,9 @@ void api_add_ttl(struct api_reply *out, int64_t ttl_s);
  * Under the name etcd, the body does not tell that from a wrong password. */
 void api_unauthorized(struct api_reply *out, const struct grant_ask *ask, struct span why,
                       const struct caller *caller);
+/* The same, but in the form of /v2/keys even if ASK needs the role root. */
+void api_unauthorized_error(struct api_reply *out, const struct grant_ask *ask, struct span why,
+                            const struct caller *caller);
 /* Replaces `out` by error 300 with status 503 and Retry-After. */
 void api_try_later(struct api_reply *out, const char *cause);
 /* Refuses a request that finds no memory for its response: for now, or `for_good`. */
