@@ -264,6 +264,22 @@ def test_many_keys_go_in_transactions():
         assert (counts(out)["deleted"], requests.count("-X POST"), list(shown(m))) == (301, 3, ["/"]), out
 
 
+def test_escapes_count_for_the_size_of_a_transaction():
+    """A control character takes six bytes in JSON, and nginx refuses more than 1 MiB by default."""
+    def gateway(request):
+        sizes[request.command].append(len(request.body))
+        response = server.ask(request.command, request.path, request.body or None, dict(request.headers))
+        request.reply(response.status, response.text)
+
+    values = {"/%03d" % n: "\1" * (2000 + n) for n in range(300)}
+    text = "".join(json.dumps({"key": key, "value": value}) for key, value in values.items()) + '{"key":"/100b","value64":"/w=="}'
+    sizes = {"GET": [], "POST": [], "PUT": []}
+    with Member() as server, Mock(gateway) as mock:
+        assert counts(client(mock.url, *PATIENT, "import", text=text)[0])["written"] == 301
+        assert {node["key"]: node["value"] for node in server.node("/")["nodes"] if node["key"] != "/100b"} == values
+    assert max(sizes["POST"]) <= 512 << 10 and len(sizes["PUT"]) == 1, sizes
+
+
 def test_little_is_under_way():
     """More would hold up the heartbeats and locks of a cluster with slow links. A larger value goes alone."""
     def slow_link(request):
