@@ -26,7 +26,7 @@ static const struct {
 } writes[] = {
     {{KEY}, "PUT  value=", "{'action':'set','key':'/k','value':''}"},
     {{KEY, .value = SPAN("a b&\"\n"), .ttl_s = 5, .mode = "600"},
-     "PUT  ttl=5&value=a+b%26%22%0A&mode=600",
+     "PUT  ttl=5&mode=600&value=a+b%26%22%0A",
      "{'action':'set','key':'/k','value':'a b&\\'\\n','ttl':5,'mode':'600'}"},
     {{KEY, .value = SPAN("\xff")},
      "PUT  value=%FF",
@@ -52,7 +52,7 @@ static const struct {
      "PUT ttl=5&mode=755&raw=true a&b",
      NULL},
     {{KEY_ACTION_APPEND, KEY, .value = SPAN("v"), .delay_s = 9},
-     "POST  value=v&delay=9",
+     "POST  delay=9&value=v",
      "{'action':'append','key':'/k','value':'v','delay':9}"},
     {{KEY_ACTION_INCR, KEY, .value = SPAN("+2"), .window_s = 60},
      "PATCH  incr=%2B2&window=60",
@@ -92,6 +92,22 @@ TEST(a_form_beyond_the_limit_has_fewer_escapes, .times = 2)
     value.len += padding;
     key_write_form(&(struct key_write){KEY, .value = buf_as_span(&value)}, &query, &body);
     ck_assert(span_starts(buf_as_span(&body), _i == 0 ? escaped : SPAN("value=\xff%26x")));
+    ck_assert_uint_le(body.len, LIMIT_FORM_BYTES);
+}
+
+TEST(the_other_parameters_count_for_that_limit)
+{
+    SCOPED(buf) value = {0}, query = {0}, body = {0};
+    size_t padding = LIMIT_FORM_BYTES - strlen("mode=600&noValueOnSuccess=true&value=%FF") + 1;
+
+    buf_lit(&value, "\xff");
+    buf_reserve(&value, padding);
+    memset(value.ptr + value.len, 'x', padding);
+    value.len += padding;
+
+    const struct key_write w = {KEY, .value = buf_as_span(&value), .mode = "600", .is_quiet = true};
+
+    key_write_form(&w, &query, &body);
     ck_assert_uint_le(body.len, LIMIT_FORM_BYTES);
 }
 
