@@ -7,7 +7,8 @@ import sys
 
 from lib.cluster import Cluster
 from lib.harness import run, wait_for
-from lib.member import Member
+from lib.member import Member, copse
+from lib.mock import Mock
 from lib.released_program import NEWEST, released_program
 from system.upgrade.helpers.mixed_versions import level, member_at_level_5, restore_at_level_5, upgrade
 
@@ -143,6 +144,12 @@ def test_a_single_server_rises_before_it_serves(old):
         assert "itself a rollback" in m.ctl("rollback", "/app/port", status=4).stderr
         assert "the only copy" in m.ctl("rollback", "/app/new", status=4).stderr
         m.ctl("rollback", "-m", "x" * 1024, "/closed")
+
+
+def test_etcd_has_no_upgrade_to_finish(_):
+    with Mock(lambda request: request.reply(404, "404 page not found\n")) as etcd:
+        status, output = copse("--endpoints", etcd.url, "--no-sync", "member", "finish-upgrade")
+    assert status == 4 and "cannot finish an upgrade: it is etcd" in output, output
 
 
 if __name__ == "__main__":
