@@ -135,7 +135,7 @@ def test_delete_warns_of_the_workers_of_a_queue_that_was_never_opened():
                 page.press("Enter")
                 assert settle(page) is None and server.node(job) is None
                 go(page, "/app")
-                page.wait_text("deleted /app/ (")
+                page.wait_text("deleted /app/ (21 keys)")
 
 
 def test_a_queue_is_not_renamed_under_its_worker():

@@ -10,9 +10,8 @@ function verbOf(change) {
 	return change.prevNode ? 'change' : 'create';
 }
 
-/* The server counts all keys of a deleted directory, also the hidden keys of jobs, which the page does not show. */
 export const summary = change => el('span.name', `${verbOf(change)}${change.time ? 'd' : ''} ${change.node.key}`, change.node.dir && '/',
-	change.count > 0 && ` (${count(change.count, 'key')}${change.count > 1 ? ', counting hidden ones' : ''})`);
+	change.count > 0 && ` (${count(change.count, 'key')})`);
 
 export const hasTtl = ({node, prevNode}) => Boolean(node.expiration || prevNode?.expiration);
 export const changesContent = change => isRemoval(change) || !change.prevNode || change.node.value !== change.prevNode.value ||
