@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: slow
 """live.py [TEST...] - the web page follows the server, and keeps what is open, pressed, focused or selected meanwhile."""
+import pathlib
 import sys
 
 from lib.member import Member
@@ -92,6 +93,27 @@ def test_the_panel_of_a_busy_key_keeps_its_state():
             assert page.run("document.querySelector('pre.value').scrollTop") == 500
             page.press("Enter")
             assert page.wait("document.querySelector('textarea')?.value") == "new\n" + lines
+
+
+def test_an_upload_replaces_only_the_value_that_was_shown_at_its_click():
+    """The browser's file chooser covers the page meanwhile."""
+    with Member() as server:
+        put(server, "/k", "old")
+        path = pathlib.Path(server.dir, "file")
+        path.write_text("mine", "ascii")
+        with Tab(server, "#/k") as page:
+            page.command("Page.setInterceptFileChooserDialog", enabled=True)
+            for is_changed in True, False:
+                page.click("[type=file] + button")
+                if is_changed:
+                    put(server, "/k", "theirs")
+                    says(page, "pre.value", "theirs")
+                page.choose_file(path)
+                page.activate("dialog button.main")
+                refusal = "Somebody has changed this key. Look at it again first."
+                assert (settle(page), server.get("/k")) == ((refusal, "theirs") if is_changed else (None, "mine"))
+                page.press("Escape")
+                page.wait("!document.querySelector('dialog')")
 
 
 def test_a_row_of_a_table_keeps_its_focus_and_its_selection():
