@@ -199,6 +199,16 @@ def test_rename_and_duplicate_keep_a_value_as_it_was_shown():
             copy("rename", "/four", "a")
 
 
+def test_an_undone_rename_uncovers_nothing_from_a_directory():
+    with Member() as server:
+        put(server, "/one", "secret-a")
+        server.ctl("mv", "/one", "/new/one")
+        with Tab(server, "#/new") as page:
+            undo(page, "Undo this rename")
+            page.wait("document.querySelector('.heading h1')?.textContent === '/one' && !!document.querySelector('.transaction')")
+            assert secrets(page) == ""
+
+
 def test_a_phone_offers_the_value_of_the_only_readable_key():
     """The user lands on that key, where a phone hides the list and its switch."""
     with Member() as server:

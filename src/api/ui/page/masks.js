@@ -21,9 +21,10 @@ export function landOn(key) {
 	history.replaceState('landed', '', `#${encodeURI(key)}`);
 }
 
-/* Goes to KEY as the result of an action, such as a rename. That is not opening it, so a masked value stays masked. */
-export function leadTo(key) {
-	const {state} = history;
+/* Goes to KEY as the result of an action, such as a rename. That is not opening it, so a masked value stays masked.
+ * Without IS_OWN, KEY does not have the value of the opened key, which is the only one that may have been in sight. */
+export function leadTo(key, isOwn = true) {
+	const state = isOwn ? history.state : 'landed';
 	location.hash = encodeURI(key);
 	history.replaceState(state, '');
 }

@@ -117,7 +117,8 @@ export function newTransaction(key, changes, isCut) {
 		const what = oldName ? `rename of ${oldName}` : whole === '/' ? 'change' : `change of ${whole}`;
 		const isDone = isStillHere() && await rollBack(key, whole, {query: `change=${last}`, to: newest.txn - 1,
 			question: `Undo the ${what} at index ${last}, and keep later changes?`, verb: 'Undo', undoesMove: Boolean(oldName)});
-		if (isDone && oldName && !await readFacts(key) && isStillHere()) leadTo(oldName);
+		const isOwn = transaction.changes.some(({node}) => node.key === key && !node.dir);
+		if (isDone && oldName && !await readFacts(key) && isStillHere()) leadTo(oldName, isOwn);
 	}
 
 	function askToRestore() {
