@@ -22,7 +22,7 @@ def mode_of(server, key):
 
 
 def facts_line(page):
-    page.wait("!!document.querySelector('.facts:not(.refreshed)')")
+    page.wait("document.querySelector('.facts')?.readAt > 0")
     return page.run("document.querySelector('.facts').textContent")
 
 

@@ -95,6 +95,19 @@ def test_the_panel_of_a_busy_key_keeps_its_state():
             assert page.wait("document.querySelector('textarea')?.value") == "new\n" + lines
 
 
+def test_the_facts_of_a_busy_key_stay_in_sight():
+    with Member() as server:
+        put(server, "/k", "1")
+        with Tab(server, "#/k") as page:
+            says(page, ".facts", "version 1")
+            page.run("""new MutationObserver(() => { window.wasEmpty ||= !document.querySelector('.facts').textContent; })
+                .observe(document.getElementById('panel'), {subtree: true, childList: true, characterData: true})""")
+            for n in 2, 3:
+                put(server, "/k", str(n))
+                says(page, ".facts", "version %d" % n)
+            assert page.run("window.wasEmpty") is False
+
+
 def test_an_upload_replaces_only_the_value_that_was_shown_at_its_click():
     """The browser's file chooser covers the page meanwhile."""
     with Member() as server:
