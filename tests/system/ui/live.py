@@ -129,6 +129,19 @@ def test_an_upload_replaces_only_the_value_that_was_shown_at_its_click():
                 page.wait("!document.querySelector('dialog')")
 
 
+def test_a_second_finger_drops_no_update():
+    touch = "document.querySelector(%r).dispatchEvent(new PointerEvent(%r, {bubbles: true}))"
+    with Member() as server:
+        put(server, "/k", "old")
+        with Tab(server, "#/k") as page:
+            says(page, "pre.value", "old")
+            page.run(touch % ("button.edit", "pointerdown"))
+            write_and_draw(server, page, "/k", "new")
+            page.run(touch % ("h1", "pointerdown"))
+            page.run(touch % ("h1", "pointerup"))
+            says(page, "pre.value", "new")
+
+
 def test_a_row_of_a_table_keeps_its_focus_and_its_selection():
     with Member() as server:
         put(server, "/app/m", "1")

@@ -25,7 +25,7 @@ function release() {
 	setTimeout(() => [...postponed].forEach(([box, draw]) => whenReleased(box, draw))); // after the click
 }
 
-addEventListener('pointerdown', ({button, target}) => { isPressed = button === 0 && Boolean(target.closest(CONTROLS)); }, true);
+addEventListener('pointerdown', ({button, target}) => { isPressed ||= button === 0 && Boolean(target.closest(CONTROLS)); }, true);
 addEventListener('pointerup', release, true);
 addEventListener('pointercancel', release, true);
 addEventListener('pointermove', ({buttons}) => buttons === 0 && release(), true); // a menu of the browser swallows the pointerup
