@@ -32,15 +32,13 @@ function askToRetry(queue, failed) {
 /* Empty unless DIR has jobs, or has had some since it was opened. The directory of failed jobs shows the queue that it belongs to. */
 export function queueSection(dir) {
 	const queue = isFailedQueue(dir.key) && mayAskQueue(parentOf(dir.key)) ? parentOf(dir.key) : dir.key;
-	let overview;
+	let overview, hasHadJobs = false;
 	const section = refreshedSection(dir, async () => {
 		if (!dir.children) await readDirectory(dir);
-		if (!mayAskQueue(queue) || (!overview && !looksLikeQueue(dir))) return null;
-		if (overview?.revision !== revision) { // counting takes the server long in a long queue
-			const fresh = await readOverview(queue);
-			if (!overview && STATES.every(state => fresh[state] === 0)) return null;
-			overview = fresh;
-		}
+		if (!mayAskQueue(queue) || (!hasHadJobs && !looksLikeQueue(dir))) return null;
+		if (overview?.revision !== revision) overview = await readOverview(queue); // counting takes the server long in a long queue
+		hasHadJobs ||= STATES.some(state => overview[state] > 0);
+		if (!hasHadJobs) return null;
 		const {waitsSince, jobs, failedJobs} = overview;
 		return {numbers: STATES.map(state => overview[state]), age: !Number.isNaN(waitsSince) && timeText((performance.now() - waitsSince) / 1000),
 			rows: [...jobs.map(job => rowOf(job)), ...failedJobs.map(job => rowOf(job, FAILED))]};
