@@ -11,9 +11,9 @@
 /* The words before a command, quoted for the shell. session_open fills them in. */
 struct command_start {
     const char *program;
-    const char *command; /* the one that runs now */
-    struct buf cluster;  /* options that reach the same cluster, each after a space */
-    struct buf account;  /* options that log in as the same user, without the password */
+    bool removes_trees; /* the command that runs now */
+    struct buf cluster; /* options that reach the same cluster, each after a space */
+    struct buf account; /* options that log in as the same user, without the password */
 };
 
 /* Appends a command, and ends the line. `words` is ready for the shell. `last` gets quoted. */
