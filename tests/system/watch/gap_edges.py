@@ -114,6 +114,16 @@ def test_events_between_a_state_and_its_sync():
     same(follow(server, "watch", "--forever", "/k")[:2], ([1, 11, 11, 31], ["30"]))
 
 
+def test_a_key_of_a_state_has_no_previous_value():
+    """The watch may never have shown the value that a change before the sync has replaced. A later change keeps its own."""
+    def replacing(index):
+        return {**event(index), "prevNode": event(index - 1)["node"]}
+
+    server = Script((10, sync(10)), (30, RESET, event(29, "get"), replacing(30), sync(30), replacing(31)))
+    shown = [json.loads(line) for line in follow(server, "-o", "json", "watch", "--forever", "/k", name="etcdctl")[1]]
+    same([(line["node"]["value"], line["prevNode"] is not None) for line in shown], [("30", False), ("31", True)])
+
+
 def test_a_restored_server_is_told_from_one_that_went_on():
     """Each case has the index before the gap, the index after it, and whether unchanged keys are shown. The last four are of a server
     that was restored before."""
