@@ -82,8 +82,8 @@ class OrdinaryDay(OperatedCluster):
         with self.clock.limit(" ".join(words), wait_s):
             return forks.run(self.words(user, *words, asked=asked), environment(), str(self.site.dir))
 
-    def type(self, user, *words, is_told=True, **how):
-        """Runs a command once, and returns its output. It must succeed without a warning."""
+    def type(self, user, *words, is_told=True, status_of=lambda output: 0, **how):
+        """Runs a command once, and returns its output. It must end with the STATUS_OF that output, and without a warning."""
         if is_told:
             self.story.append("  copse %s%s" % (" ".join(words), " (asks %s)" % how["asked"].name if how.get("asked") else ""))
             check_manual_shows(word for word in words if re.match("--?[a-z]", word))
@@ -91,7 +91,8 @@ class OrdinaryDay(OperatedCluster):
         done = self.run(user, *words, **how)
         if is_told and self.clock.now_s - begin_s >= 1:
             self.story.append("    after %.1f s" % (self.clock.now_s - begin_s))
-        assert done.returncode == 0, "%s has ended with %d:\n%s%s" % (" ".join(words), done.returncode, done.stdout, done.stderr)
+        assert done.returncode == status_of(done.stdout), \
+            "%s has ended with %d:\n%s%s" % (" ".join(words), done.returncode, done.stdout, done.stderr)
         assert "Warning" not in done.stderr, "%s says: %s" % (" ".join(words), done.stderr)
         self.check_advice(done.stderr)
         return done.stdout
@@ -190,9 +191,13 @@ class OrdinaryDay(OperatedCluster):
         return json.loads(self.type("ci", "-o", "json", *words, asked=self.asked(), wait_s=wait_s))["change"]
 
     def follow(self, change, wait_s=0):
-        """The change must be good, and reach all healthy machines."""
+        """The change must be good, and reach all healthy machines. One that cannot reload lacks it, so there is no verdict."""
+        def status_of(output):
+            is_stuck = self.broken and self.fails_to_reload and re.search(r"(?m)^%s \d+ (failed|behind)" % self.broken, output)
+            return 5 if is_stuck and self.program != self.previous else 0
         self.check_rollout("current", "behind", "baking", "trying")
-        self.type("ci", "rollout", "--change", str(change), "--wait", "2m", asked=self.asked(), wait_s=wait_s + self.turns_s())
+        self.type("ci", "rollout", "--change", str(change), "--wait", "2m", asked=self.asked(), wait_s=wait_s + self.turns_s(),
+                  status_of=status_of)
         for name in self.healthy():
             assert self.site.loaded(name)[-1] == "port=" + self.ports[-1], "rollout is content, but %s lacks the change" % name
 
