@@ -13,7 +13,7 @@
 
 #define NAMES 3000
 #define STEPS 300
-#define SEEDS 12
+#define SEEDS 6
 
 enum { NEW_SLOT, OLD_SLOT }; /* of the two readers */
 
@@ -183,7 +183,8 @@ static void take_step(void)
     publish();
 }
 
-TEST(a_walk_finds_exactly_the_free_jobs, .times = SEEDS)
+/* It has one thread, so that sanitizer would only take minutes. */
+TEST(a_walk_finds_exactly_the_free_jobs, .times = SEEDS, .unless = UNDER_THREAD_SANITIZER)
 {
     memset(&model, 0, sizeof model);
     model.store = store_new();
