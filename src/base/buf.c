@@ -10,7 +10,8 @@
 
 void buf_fini(struct buf *b)
 {
-    mem_free(b->ptr);
+    if (b->ptr != NULL) /* most buffers of a request stay empty */
+        mem_free(b->ptr);
     *b = (struct buf){0};
 }
 
@@ -50,14 +51,17 @@ void buf_printf(struct buf *b, const char *fmt, ...)
 
 void buf_u64(struct buf *b, uint64_t v)
 {
-    char digits[20];
-    size_t at = sizeof(digits);
+    size_t n = 1;
 
-    do {
-        digits[--at] = (char)('0' + v % 10);
-        v /= 10;
-    } while (v > 0);
-    buf_add(b, digits + at, sizeof(digits) - at);
+    for (uint64_t power = 10; n < 20 && v >= power; power *= 10)
+        n++;
+    buf_reserve(b, n);
+
+    char *first = b->ptr + b->len, *at = first + n;
+
+    b->len += n;
+    for (; at > first; v /= 10)
+        *--at = (char)('0' + v % 10);
 }
 
 void buf_i64(struct buf *b, int64_t v)
