@@ -81,6 +81,17 @@ def test_a_part_that_a_newer_commit_has_deleted_does_not_return(m):
     push(m, "repo/new", "/cfg/new")
 
 
+def test_a_part_that_the_whole_excludes_can_begin_from_another_branch(m):
+    two_commits(m)
+    for _ in range(2):
+        push(m, "--delete", "--exclude", "db", "repo", "/cfg")
+        commit(m.home / "repo", {"web": {"a": m.get("/cfg/web/a") + "more"}})
+    assert m.get("/_copse-commits/cfg/_pushes").count("exclude db") == 1
+    m.ctl("rm", "-r", "/cfg/web")
+    refused(m, "old/web", "/cfg/web")
+    push(m, "old/db", "/cfg/db")
+
+
 def test_what_takes_no_commit_back_needs_no_option(m):
     two_commits(m)
     push(m, "old", "/cfg")
