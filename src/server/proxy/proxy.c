@@ -66,6 +66,8 @@ static void on_pass(struct httpd_worker *w)
     uint64_t now_ns = w->draining ? clock_mono_ns(&clock_system) : 0;
 
     exchanges_tell_hangups(w);
+    if (w->now_s > p->looks_until_s)
+        w->look_ms = 0;
     if (w->draining && p->drain_ns == 0) {
         p->drain_ns = now_ns + DRAIN_MS * (uint64_t)NS_PER_MS;
         LIST_FOREACH_SAFE (at, tmp, &w->conns) {

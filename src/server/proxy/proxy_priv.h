@@ -26,4 +26,5 @@ struct proxy {
     bool owes_hangups; /* the member of some exchange may not know yet that its client has left */
     uint64_t drain_ns; /* when what is still under way is cut off; 0: the proxy does not stop */
     uint64_t requests, failures;
+    uint64_t looks_until_s; /* a renewal may wait, so the worker wakes often */
 };
