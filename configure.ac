@@ -1,5 +1,5 @@
 AC_PREREQ([2.71])
-AC_INIT([copse], [3.1.0], [], [copse])
+AC_INIT([copse], [3.2.0], [], [copse])
 AC_CONFIG_SRCDIR([src/data/store/op.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIR([m4])
