@@ -40,6 +40,7 @@ $(call link,tests/fuzz/fuzz_nodes,tests/unit/client/tree/node_twin.c)
 $(foreach name,paths request,$(call link,tests/fuzz/fuzz_$(name),tests/unit/api/fake_*.c))
 $(foreach name,command txn,$(call link,tests/fuzz/fuzz_$(name),tests/fuzz/sample_member.c))
 $(foreach name,command txn load recent,$(call link,tests/fuzz/fuzz_$(name),tests/fuzz/past_checks.c))
+$(foreach name,gitignore modes,$(call link,tests/fuzz/fuzz_$(name),tests/fuzz/checkout.c))
 $(fuzzers): AM_LDFLAGS += $(FUZZ_LDFLAGS)
 
 # The store beside naive twins, with its usual pages and with small ones.
