@@ -20,7 +20,7 @@ export const isFailedQueue = queue => queue.endsWith(`/${FAILED}`) && parentOf(q
 
 /* Returns the four numbers, and up to LIMIT `jobs` after the key AFTER. This needs a leader. A delayed job gets the time at which it is `due`. */
 export async function readQueue(queue, limit, after) {
-	const query = new URLSearchParams({jobs: true, limit: Math.min(limit, LISTED_MAX), ...after && {after: after.slice(-NAME_DIGITS)}});
+	const query = new URLSearchParams({list: true, limit: Math.min(limit, LISTED_MAX), ...after && {after: after.slice(-NAME_DIGITS)}});
 	const said = await json(`${address(queue, 'pop')}?${query}`, {quiet: true}).catch(error => {
 		if (error.status === METHOD_NOT_ALLOWED) throw new Error('The member that responds now is too old to tell of jobs. Reload the page.');
 		if (error.code !== NOT_A_DIRECTORY) throw error;

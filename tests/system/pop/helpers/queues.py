@@ -47,7 +47,7 @@ def numbers(m, queue="/q"):
 
 
 def listed(m, queue="/q"):
-    return m.read("/v2/pop%s?jobs=true" % queue)["jobs"]
+    return m.read("/v2/pop%s?list=true" % queue)["jobs"]
 
 
 def refusal(response):
