@@ -46,7 +46,7 @@ def test_nothing_is_lost_or_done_twice(old):
         clients.go_on()
         g.start(leader)
 
-    with Cluster(3, "--snapshot-count", "200") as g, BusyClients(g.top, "--endpoints", endpoints(g)) as clients:
+    with Cluster(3, "--snapshot-count", "200") as g, BusyClients(g.top, endpoints(g)) as clients:
         start_at_level_5(g, old)
         clients.start(old)
         for program in NEW, old, NEW:

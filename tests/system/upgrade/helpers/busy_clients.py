@@ -1,6 +1,7 @@
 """The commands that keep running while a cluster is upgraded, and the check that none of their work is lost or done twice.
 
-A script changes keys below /app, and adds jobs to /jobs. A pull and an exec-watch follow /app, and two workers run pop.
+A script changes keys below /app, and adds jobs to /jobs. A pull and an exec-watch follow /app, two workers run pop, and a third
+takes jobs with curl.
 
   python3 -m system.upgrade.helpers.busy_clients DIRECTORY ENDPOINTS
 
@@ -10,6 +11,7 @@ each client has made progress. The line `check` makes it check their work, and e
 import collections
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import subprocess
@@ -25,6 +27,7 @@ LEAD_MAX = 100  # changes that the script may be ahead of exec-watch, so that al
 KEYS_KEPT = 3
 CLAIM_TTL = "30"  # longer than any election, because a worker that loses its claim may repeat the job
 NO_JOB = 75
+NO_FREE_JOB, RECEIPT_IS_USED = 611, 101
 
 
 def lines_of(path):
@@ -75,18 +78,50 @@ class Worker(Loop):
             self.clients.worker_errors.append(done.stderr)
 
 
-class BusyClients(contextlib.ExitStack):
-    """Their files are in HOME, and OPTIONS or self.environment lead them to the cluster. The script waits PAUSE_S after each step."""
+class CurlWorker(Loop):
+    """Takes jobs from /v2/pop with a receipt, at one member after the other. It is the same with every version, so it never restarts."""
 
-    def __init__(self, home, *options, pause_s=0):
+    def __init__(self, clients):
         super().__init__()
-        self.home, self.options, self.environment = pathlib.Path(home), [*PATIENT, *options], environment()
-        self.script, self.script_program = Script(self, pause_s), None
+        self.clients, self.jobs_done, variables = clients, [], clients.environment
+        self.members, self.login = itertools.cycle(variables["COPSE_ENDPOINTS"].split(",")), []
+        if "COPSE_USERNAME" in variables:
+            password = lines_of(pathlib.Path(variables["COPSE_PASSWORD_FILE"]))[0]
+            self.login = ["--cacert", variables["COPSE_CLIENT_CA_FILE"], "--user", variables["COPSE_USERNAME"] + ":" + password]
+
+    def request(self, path, *options):
+        """Returns the HTTP status and the body. Without a whole response, the status is 0."""
+        done = subprocess.run(["curl", "-q", "-s", "--noproxy", "*", "--max-time", "10", "-w", "%{http_code}", *self.login, *options,
+                               next(self.members) + path], stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        status, body = 0 if done.returncode else int(done.stdout[-3:]), done.stdout[:-3]
+        assert status in (0, 200, 204, 500, 503) or json.loads(body)["errorCode"] in (NO_FREE_JOB, RECEIPT_IS_USED), done
+        return status, body
+
+    def step(self):
+        status, body = self.request("/v2/pop/jobs", "-d", "ttl=" + CLAIM_TTL, "-d", "timeout=1")
+        if status != 200:
+            return
+        job, everyones = json.loads(body), self.clients.jobs_done
+        self.jobs_done.append(job["node"]["value"])
+        everyones.append(job["node"]["value"])
+        count = len(everyones)
+        wait_for(lambda: self.request(job["receipt"], "-X", "DELETE")[0] in (204, 404, 412), "no member takes the receipt")
+        # A take that waits in the server is faster than the pop of 3.1.0, which would never get a job.
+        wait_for(lambda: self.stops or len(everyones) > count + 1, "pop takes no job")
+
+
+class BusyClients(contextlib.ExitStack):
+    """Their files are in HOME, and self.environment leads them to the cluster. The script waits PAUSE_S after each step."""
+
+    def __init__(self, home, endpoints="", pause_s=0):
+        super().__init__()
+        self.home, self.environment = pathlib.Path(home), environment(COPSE_ENDPOINTS=endpoints)
+        self.script, self.script_program, self.curl_worker = Script(self, pause_s), None, None
         self.services, self.watchers, self.restarts = self.enter_context(contextlib.ExitStack()), [], 0
         self.jobs_done, self.worker_errors = [], []
 
     def run(self, program, *words):
-        return subprocess.run([program, *self.options, *words], env=self.environment, stdin=subprocess.DEVNULL, capture_output=True,
+        return subprocess.run([program, *PATIENT, *words], env=self.environment, stdin=subprocess.DEVNULL, capture_output=True,
                               text=True, check=False)
 
     def start(self, program):
@@ -94,18 +129,19 @@ class BusyClients(contextlib.ExitStack):
         self.waits_for(lambda: self.run(program, "set", "/app/0", "value").returncode == 0, "no write is taken")
         self.start_services(program)
         self.waits_for(lambda: lines_of(self.home / "index") and self.changes(), "exec-watch does not start")
-        self.enter_context(looping([self.script]))
+        self.curl_worker = CurlWorker(self)
+        self.enter_context(looping([self.script, self.curl_worker]))
         self.go_on()
 
     def start_services(self, program):
         commands = [["pull", "--watch", "--interval", "0", "--health", "true", "--bake", "0", "--report", "/reports/app", "/app", "dest"],
                     ["exec-watch", "-r", "--index-file", "index", "/app", "--", "sh", "-c", "echo $ETCD_WATCH_ACTION $ETCD_WATCH_KEY >>changes"]]
-        self.watchers = [self.services.enter_context(Background([program, *self.options, *words], cwd=self.home, env=self.environment))
+        self.watchers = [self.services.enter_context(Background([program, *PATIENT, *words], cwd=self.home, env=self.environment))
                          for words in commands]
         self.services.enter_context(looping([Worker(self, program), Worker(self, program, "--", "cat")]))
 
     def switch_to(self, program):
-        """Restarts pull, exec-watch and the workers, which miss a change meanwhile. The script uses PROGRAM from then on."""
+        """Restarts pull, exec-watch and pop, which miss a change meanwhile. The script uses PROGRAM from then on."""
         self.services.close()
         self.restarts += 1
         self.script.adds_a_key()
@@ -132,12 +168,14 @@ class BusyClients(contextlib.ExitStack):
         return wait_for(has_come_true, what)
 
     def go_on(self):
-        """Waits until the script, pull, exec-watch and a worker have each done something new."""
+        """Waits until the script, pull, exec-watch, pop and curl have each done something new."""
         key = self.script.adds_a_key()
         number = int(os.path.basename(key))
         self.waits_for(lambda: "create " + key in self.changes(), "exec-watch does not report " + key)
         self.waits_for(lambda: any(int(name) >= number for name in self.delivered()), "pull does not deliver " + key)
-        self.waits_for(lambda: any(int(job) >= number for job in self.jobs_done), "no worker takes a job")
+        by_curl = self.curl_worker.jobs_done
+        self.waits_for(lambda: any(int(job) >= number for job in by_curl), "curl takes no job")
+        self.waits_for(lambda: any(int(job) >= number and job not in by_curl for job in self.jobs_done), "pop takes no job")
 
     def stored(self, directory):
         done = self.run(self.script_program, "ls", "--quorum", directory)
@@ -161,6 +199,7 @@ class BusyClients(contextlib.ExitStack):
     def check_jobs(self):
         self.waits_for(lambda: not self.stored("/jobs"), "jobs stay in the queue")
         self.services.close()
+        self.curl_worker.finish()
         assert not [job for job, count in collections.Counter(self.jobs_done).items() if count > 1], self.worker_errors
         assert set(self.jobs_done) - set(self.script.uncertain_jobs) == set(self.script.jobs), self.worker_errors
 
@@ -170,12 +209,13 @@ class BusyClients(contextlib.ExitStack):
         script.finish()
         self.check_keys()
         self.check_jobs()
-        return "%d writes were acknowledged and %d failed; %d jobs were done, and pop failed %d times" % (
-            len(script.acknowledged + script.jobs), len(script.uncertain + script.uncertain_jobs), len(self.jobs_done), len(self.worker_errors))
+        return "%d writes were acknowledged and %d failed; %d jobs were done, %d of them with curl, and pop failed %d times" % (
+            len(script.acknowledged + script.jobs), len(script.uncertain + script.uncertain_jobs), len(self.jobs_done),
+            len(self.curl_worker.jobs_done), len(self.worker_errors))
 
 
 def main(home, endpoints):
-    with BusyClients(home, "--endpoints", endpoints, pause_s=0.2) as clients:
+    with BusyClients(home, endpoints, pause_s=0.2) as clients:
         clients.start(sys.stdin.readline().strip())
         print("ok", flush=True)
         for line in map(str.strip, sys.stdin):
