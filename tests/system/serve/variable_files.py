@@ -13,15 +13,18 @@ from lib.lan import CHECK_SETTINGS
 from lib.positions import with_odd_one
 
 
-def check(*texts, options=(), **variables):
-    """Checks a file for each of TEXTS, of which systemd has made these VARIABLES. None is a missing file. Returns the error."""
+def check(*texts, options=(), systemd=257, **variables):
+    """Checks a file for each of TEXTS, of which that version of SYSTEMD has made these VARIABLES. None is a missing file. Returns the error."""
     with tempfile.TemporaryDirectory() as top:
+        systemctl = pathlib.Path(top, "systemctl")
+        systemctl.write_text("#!/bin/sh\necho 'systemd %s (%s.1-1)'; echo +PAM\n" % (systemd, systemd), encoding="ascii")
+        systemctl.chmod(0o755)
         names = ["%d.conf" % n for n in range(len(texts))]
         for name, text in zip(names, texts):
             if text is not None:
                 pathlib.Path(top, name).write_bytes(text)
         done = subprocess.run([CHECK_SETTINGS, *options, *names], cwd=top, check=False, capture_output=True, text=True,
-                              env={"PATH": os.environ["PATH"], **variables})
+                              env={"PATH": top + ":" + os.environ["PATH"], **variables})
     assert done.returncode == bool(done.stderr)
     return done.stderr
 
@@ -51,16 +54,29 @@ def test_a_drop_in_may_unset_a_name_or_replace_the_file():
 def test_an_ignored_line_for_another_program_stops_nothing():
     assert not check(b"export ETCDCTL_API=2\n", options=["--server"])
     assert not check(b"export ETCD_NAME=a\n")
+    for rest in b"=a,\\\nb", b'="a\nb"', b"":
+        assert not check(b"export ETCD_NAME%s\nKEY=/a\n" % rest), rest
+    assert "line 2 of" in check(b'export ETCD_NAME="open\nKEY=/a\n')
+
+
+def test_an_old_systemd_continues_a_comment():
+    text = b"KEY=/a\n#OPTIONS=--adopt \\\nOPTIONS=--shared\n"
+    assert "line 3 of 0.conf for the rest of a comment" in check(text, systemd=253)
+    assert not check(text, systemd=254) and not check(text, systemd="unknown")
+    for end in b"\\\n#  --adopt", b"\\\n", b"\\\\", b"\\ ", b"\\\r":
+        assert not check(b"#OPTIONS=--shared %s\nKEY=/a\n" % end, systemd=253), end
 
 
 def test_a_default_of_the_unit_hides_no_lost_file():
     assert "line 2 is not UTF-8" in check(b"KEY=/a\nOPTIONS=caf\xe9\n", KEY="", OPTIONS="")
     assert "line 1 of" in check("OPTIONS=--shared\n".encode("utf-8-sig"), OPTIONS="")
+    assert "line 2 is not UTF-8" in check(b"OPTIONS=--check \\\n caf\xe9\n", OPTIONS="")
+    assert "null byte" in check(b"# \0\nOPTIONS=--shared\n", OPTIONS="")
 
 
 def test_only_lines_that_systemd_takes_pass():
     for line in (b"export OPTIONS=--shared", b"export COPSE_NAME=a", b"Environment=A=1", b"EnvironmentFile=/a", b"VALUE: a", b"name: a=b",
-                 b"[Service]", b"--check true", b"data-dir=/a", b"1A=b", b"=b"):
+                 b"[Service]", b"--check true", b"data-dir=/a", b"1A=b", b"=b", b"# a\rexport A=1"):
         for lines in with_odd_one(line, b"A='a'", b'B="b"'):
             for options in [], ["--server"]:
                 assert "line %d of 0.conf" % (lines.index(line) + 1) in check(b"\n".join(lines), options=options, COPSE_NAME="a")
