@@ -42,17 +42,12 @@ bool key_match_has_path(const struct opts *o)
     return false;
 }
 
-static bool is_only_wildcards(const char *pattern)
-{
-    return strchr(pattern, '*') != NULL && pattern[strspn(pattern, "*?/")] == '\0';
-}
-
 bool key_match_takes_whole_store(const struct opts *o, const char *dir)
 {
     struct key_filter m = key_match_of(o, dir);
 
     for (size_t i = 0; i < m.patterns.count && m.top_bytes == 0; i++) {
-        if (is_only_wildcards(m.patterns.items[i]))
+        if (path_pattern_is_only_wildcards(m.patterns.items[i]))
             return true;
     }
     return false;
@@ -72,7 +67,7 @@ static void advise(const struct session *s, const struct opts *o, const char *ke
 
     const char *slash = memrchr(clean.ptr, '/', (size_t)(star - clean.ptr));
     struct span dir = span_make(clean.ptr, slash > clean.ptr ? (size_t)(slash - clean.ptr) : 1);
-    bool rm_refuses = dir.len == 1 && is_only_wildcards(slash + 1);
+    bool rm_refuses = dir.len == 1 && path_pattern_is_only_wildcards(slash + 1);
 
     buf_printf(&words, "%s%s%s --match ", removes && !rm_refuses ? "rm --dry-run" : "ls",
                opts_flag(o, "recursive") ? " -r" : "",

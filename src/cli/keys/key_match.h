@@ -14,7 +14,7 @@ struct key_filter key_match_of(const struct opts *o, const char *dir);
 enum exit_status key_match_check(const struct opts *o) CP_MUST_CHECK;
 /* Whether a pattern names subdirectories, so that it needs a recursive listing even without -r. */
 bool key_match_has_path(const struct opts *o);
-/* Whether `dir` is the root, and a pattern such as * spells out no part of a name. */
+/* Whether `dir` is the root, and a pattern such as * or [!.]* spells out no part of a name. */
 bool key_match_takes_whole_store(const struct opts *o, const char *dir);
 /* Call it if `key` is missing. If its name has a star, this prints the command with --match. */
 void key_match_advise(const struct session *s, const struct opts *o, const char *key);

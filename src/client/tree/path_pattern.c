@@ -148,6 +148,36 @@ enum path_match path_pattern_match(struct span pattern, struct span path)
     return match_bytes(buf_as_span(&narrow_pattern), buf_as_span(&narrow_path));
 }
 
+/* Returns what follows the set that begins at `open`, or NULL if that bracket stands for itself. */
+static const char *skip_set(const char *open)
+{
+    const char *at = open + 1 + (open[1] == '!' || open[1] == '^');
+
+    do { /* a ] is a member if it comes first */
+        bool is_class = at[0] == '[' && at[1] != '\0' && strchr(":.=", at[1]) != NULL;
+        const char *class_end = is_class ? strstr(at + 2, (char[]){at[1], ']', '\0'}) : NULL;
+
+        if (at[0] == '\0')
+            return NULL;
+        at = class_end != NULL ? class_end + 2 : at + 1 + (at[0] == '\\' && at[1] != '\0');
+    } while (at[0] != ']');
+    return at + 1;
+}
+
+bool path_pattern_is_only_wildcards(const char *pattern)
+{
+    bool has_star = false;
+
+    for (const char *at = pattern; at != NULL; at = at[0] == '[' ? skip_set(at) : at + 1) {
+        if (at[0] == '\0')
+            return has_star;
+        if (strchr("*?/[", at[0]) == NULL)
+            break;
+        has_star = has_star || at[0] == '*';
+    }
+    return false;
+}
+
 int path_patterns_check(struct path_patterns patterns, const char *option, struct err *e)
 {
     for (size_t i = 0; i < patterns.count; i++) {

@@ -95,10 +95,11 @@ def test_slips_remove_nothing(m):
 
 def test_an_empty_variable_does_not_empty_the_store(m):
     fill(m)
-    for words in ["*", "/"], ["*", "//"], ["**", "/", "--dry-run"], ["*/*", "/"], ["tmp-*", "--match", "?*", "/", "-f"]:
+    for words in ["*", "/"], ["*", "//"], ["**", "/", "--dry-run"], ["*/*", "/"], ["tmp-*", "--match", "?*", "/", "-f"], ["[!.]*", "/"]:
         assert "variable is empty" in m.ctl("rm", "-r", "--match", *words, status=1).stderr and not gone(m)
     with Shell() as shell:
         assert "/tmp-outside" in shell.types(m.ctl("rm", "/*", status=4).stderr.partition("run: ")[2]).stdout
+    assert m.ctl("rm", "--dry-run", "--match", "[st]mp-o*", "/").stdout == "- /tmp-outside\n"
     m.ctl("rm", "-r", "--match", "?", "/")
     assert listed(m, "-r") == ["/tmp-outside"]
 

@@ -43,3 +43,19 @@ TEST(a_set_has_a_limit_of_different_characters, .times = 2)
         ck_assert(path_patterns_match(patterns, SPAN("/ю")) &&
                   !path_patterns_match(patterns, SPAN("/я")));
 }
+
+TEST(a_set_spells_out_no_part_of_a_name)
+{
+    static const char *const wild[] = {
+        "*",           "?*",       "**/*",   "[!.]*", "[^.]*",
+        "*[a-z]",      "[!]]*",    "[]a]*",  "[!/]*", "[![:space:]]*",
+        "[[=a=]b-z]*", "[a\\]b]*", "[ä-ü]*", "[[]*",  "*/[!_]*/?"};
+    static const char *const narrow[] = {"tmp-*", "*.*",  "[ab]-[0-9]*", "*/x", "\\**",
+                                         "?",     "[ab]", "[*]",         "[*",  "*[",
+                                         "*[!]",  "*[\\", "[a]]*",       "é*",  "[[:digit:]]x*"};
+
+    for (size_t i = 0; i < CP_COUNT(wild); i++)
+        ck_assert_msg(path_pattern_is_only_wildcards(wild[i]), "%s", wild[i]);
+    for (size_t i = 0; i < CP_COUNT(narrow); i++)
+        ck_assert_msg(!path_pattern_is_only_wildcards(narrow[i]), "%s", narrow[i]);
+}
