@@ -14,11 +14,8 @@ struct view {
 void view_print_text(struct span text);
 /* An only file is printed as it is. Each of several gets a heading. */
 void view_print_files(const struct view *view);
-/* Prints a unified diff. Returns true if there is a difference. */
-bool view_print_diff(const struct view *before, const struct view *after);
-/* The same, but it prints no line of the files whose paths are in the object `closed`, which may be
- * NULL. The path of an only file is empty. */
-bool view_print_diff_except(const struct view *before, const struct view *after,
-                            const json_t *closed);
+/* Prints a unified diff, but no line of the files whose paths are in the object `closed`, which may
+ * be NULL. The path of an only file is empty. Returns true if there is a difference. */
+bool view_print_diff(const struct view *before, const struct view *after, const json_t *closed);
 /* Prints each value with its path and the key that has set it. `separator` joins the names. */
 void view_print_origins(const struct document_node *top, char separator);

@@ -71,6 +71,33 @@ def test_short_values_and_values_without_a_changed_line():
             "~ /web/timed (94 bytes) (TTL -> none)", "~ /web/unended", "    only the last line end differs"]
 
 
+def test_no_preview_shows_the_text_of_a_closed_key_unless_it_is_asked_to():
+    """Each command would close, open, create and delete a key, and change one that stays closed and one that stays open."""
+    with Member() as m:
+        def fill(key, word, port, **modes):
+            words = [w for name, mode in modes.items() for w in ("--mode", "%s=%d" % (name, mode))]
+            source = dict({name: COMMENT * (name == "stays") + word for name in modes}, port=port)
+            m.ctl("push", "--delete", "--format", "json", *words, save(m, "source", json.dumps(source)), key)
+        for key in "/new", "/web":
+            fill(key, "pecan", "8081", closes=600, opens=644, stays=640, new=600)
+        lines = save(m, "lines", m.ctl("export", "/web").stdout)
+        fill("/web", "walnut", "8082", closes=644, opens=600, stays=640, gone=600)
+        for command, *words in (("import", "--dry-run", "--diff", "--delete", lines), ("rollback", "--dry-run", "--diff", "/web"),
+                                ("cp", "--dry-run", "--diff", "-r", "--replace", "/new", "/web"),
+                                ("mv", "--dry-run", "--diff", "--replace", "/new", "/web"), ("diff", "/web", "/new")):
+            status = int(command == "diff")
+            for output, sign in ((), "closed; --show-closed"), (("-o", "json"), '"closed":true'):
+                text = m.ctl(*output, command, *words, status=status).stdout
+                assert "pecan" not in text and "walnut" not in text and "8081" in text and "8082" in text, command
+                assert text.count(sign) == 4 + (command == "rollback"), command
+                text = m.ctl(*output, command, "--show-closed", *words, status=status).stdout
+                assert text.count("pecan") == 4 and sign not in text, command
+            if command != "diff":
+                assert "pecan" not in on_a_terminal(m.ctl_words(command, "--dry-run", *words[2:]))[1], command
+                assert "--show-closed needs --dry-run" in m.ctl(command, "--show-closed", *words[2:], status=1).stderr
+        assert "pecan" not in m.ctl("-o", "json", "rollback", "/web").stdout
+
+
 def test_push_shows_the_text_of_a_closed_key_only_if_it_is_asked_to():
     """The key is closed before the push, after it, or both."""
     with Member() as m:

@@ -152,6 +152,20 @@ def test_git_applies(r):
     assert "site.key: git ignores this" in offline(r, "--from", "repo/cfg=@", "@", status=1).stderr
 
 
+def test_diff_shows_a_closed_file_only_if_it_is_asked_to(r):
+    write(r.home, {"repo": {"values": {"db": "old-pecan"}, "site": {"db.jq": ".db", "gone": "pecan", "open": "1\n"}}})
+    r.ctl("push", "--mode", "db=600", "--mode", "gone=640", "repo", "@")
+    (r.home / "repo/site/gone").unlink()
+    write(r.home / "repo", {"values": {"db": "new-pecan"}, ".copsemodes": "site/declared 600\n",
+                            "site": {"new.jq": ".db", "declared": "pecan", "open": "2\n"}})
+    words = "render", "--from", "repo=@", "--template", "@/site", "--diff", "--exit-code"
+    text = r.ctl(*words, "@/values", status=5).stdout
+    assert "pecan" not in text and "-1\n+2\n" in text and text.count("closed; --show-closed") == 4
+    assert "+2" not in r.ctl(*words, "--mode", "open=600", "@/values", status=5).stdout
+    assert r.ctl(*words, "--show-closed", "@/values", status=5).stdout.count("pecan") == 5
+    assert "--show-closed needs --diff" in r.ctl("render", "--show-closed", "@", status=1).stderr
+
+
 def test_diff(r):
     prepare(r, "live: [backends=@-live]\n")
     write(r.home / "repo/site", {"backends.jq": ".backends[]", "gone": "1\n", "logo": b"\xff", "end": "a\n"})
@@ -307,6 +321,8 @@ def test_no_secret_is_shown_without_decrypt(r):
     assert content(r.home / "out/site.conf").endswith(b"\nsample\n") and content(r.home / "out/site.key").startswith(b"secret-")
     assert not (r.home / "ran").exists()
 
+    decrypted = r.ctl("render", *LB2, *layer, "--decrypt", "age -d -i age.key", "--diff").stdout
+    assert "PLAIN" not in decrypted and decrypted.count("--show-closed") == 2
     offline(r, *LB2, *layer, "--decrypt", "age -d -i age.key", "plain")
     assert content(r.home / "plain") == {"site.conf": b"PLAIN-new\nPLAIN-new\n", "site.key": b"PLAIN-new"}
     assert (r.home / "plain/site.key").stat().st_mode & 0o777 == 0o600
