@@ -34,6 +34,7 @@ def test_jobs_go_back_only_if_the_caller_says_so():
             for form in "to=%d" % to, "to=%d&dryRun" % to, "":
                 response = m.ask("POST", "/v2/history/app", form)
                 assert refusal(response) == (400, 209) and response.json["job"].startswith(QUEUE + "/0")
+                assert "jobs=true" in response.json["cause"]
             assert "add --jobs" in m.ctl("rollback", "/app", status=4).stderr and m.index() == before
             m.ctl("rollback", "--jobs", "--to", str(to), "/app")
             assert (m.get("/app/setting"), values(m, QUEUE), m.get(key)) == ("good", ["ann"], "ann")
