@@ -2,7 +2,9 @@
 # suites: address release
 """push --git records its commit, and refuses a checkout that would take newer commits back."""
 import re
+import shutil
 import socket
+import subprocess
 import sys
 
 from lib import quick_passwords
@@ -151,18 +153,59 @@ def test_an_account_needs_no_further_permission(m):
             assert ", which %s@" % name in refused(m, *login, "old" + part, "/env/" + name)
 
 
-def test_a_push_reads_only_the_records_that_concern_it(m):
+def forward(m, request):
+    response = m.ask(request.command, request.path, request.body or None)
+    names = "ETag", "X-Etcd-Index", "X-Copse-Facts"
+    request.reply(response.status, response.body, *((name, response.headers[name]) for name in names if name in response.headers))
+    return response.body
+
+
+def test_a_record_that_a_gateway_refuses_is_not_absent(m):
     def answer(request):
-        response = m.ask(request.command, request.path, request.body or None)
-        bodies.append(response.body)
-        names = "ETag", "X-Etcd-Index", "X-Copse-Facts"
-        request.reply(response.status, response.body, *((name, response.headers[name]) for name in names if name in response.headers))
+        if "_copse-commits" in request.path:
+            request.reply(status, b"<html>no</html>")
+        else:
+            forward(m, request)
+    two_commits(m)
+    push(m, "repo", "/cfg")
+    with Mock(answer) as gateway:
+        words = "--endpoints", gateway.url, "push", "--git"
+        for status in 403, 404:
+            text = m.ctl(*words, "old", "/cfg", status=1).stderr
+            assert text.startswith("cannot read which commit was pushed last") and "--force" in text and m.get("/cfg/web/a") == "2"
+        assert m.ctl(*words, "repo", "/cfg").stdout.startswith("0 written")
+        assert "Warning: cannot read which commit" in m.ctl(*words, "--dry-run", "old", "/cfg").stderr
+        assert "Warning: the commit is not recorded" in m.ctl(*words, "--force", "old", "/cfg").stderr
+        assert m.get("/cfg/web/a") == "1"
+
+
+def test_a_git_that_cannot_list_the_commits_is_named(m):
+    two_commits(m)
+    push(m, "old", "/cfg")
+    write(m.home / "bin", {"git": '#!/bin/sh\n[ "$3" = rev-list ] && echo "fatal: bad object" >&2 && exit 128\nexec %s "$@"\n' % shutil.which("git")})
+    (m.home / "bin/git").chmod(0o755)
+    text = m.ctl("push", "--git", "repo", "/cfg", env=environment(PATH=str(m.home / "bin")), status=1).stderr
+    assert "fatal: bad object" in text and LACKS not in text and "--force" not in text and m.get("/cfg/web/a") == "1"
+    git(m.home / "repo", "checkout", "-q", "--orphan", "unborn")
+    refused(m, "repo", "/cfg")
+
+
+def test_a_commit_is_found_far_back(m):
+    two_commits(m)
+    push(m, "old", "/cfg")
+    empty = "commit refs/heads/long\ncommitter a <a@example.com> 1700000000 +0000\ndata 0\n"
+    subprocess.run(["git", "fast-import", "--quiet"], cwd=m.home / "repo", input=empty + "from HEAD^0\n" + empty * 300, text=True, check=True)
+    git(m.home / "repo", "checkout", "-q", "long")
+    push(m, "repo", "/cfg")
+
+
+def test_a_push_reads_only_the_records_that_concern_it(m):
     bodies = []
     two_commits(m)
     for key in "/pr/other", "/else":
         m.put("/_copse-commits%s/_pushes" % key, "unrelated")
     push(m, "repo", "/pr/1")
-    with Mock(answer) as relay:
+    with Mock(lambda request: bodies.append(forward(m, request))) as relay:
         refused(m, "--endpoints", relay.url, "old", "/pr/1")
     assert not any(b"unrelated" in body for body in bodies)
 
