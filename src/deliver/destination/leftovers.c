@@ -11,21 +11,19 @@ struct record {
     uint64_t count;
 };
 
-/* A record that cannot be read is empty. An earlier release wrote only the hash, once the limit was
- * exceeded. */
-static struct record read_record(const struct destination *d)
+/* An earlier release wrote only the hash, once the limit was exceeded. */
+static int read_record(const struct destination *d, struct record *out, struct err *e)
 {
     SCOPED(buf) bytes = {0};
-    struct record record = {0};
-
-    if (state_file_read(destination_state(d), REJECTED, &bytes, NULL) != 0)
-        return record;
-
+    int rc = state_file_read_or_empty(destination_state(d), REJECTED, &bytes, e);
     struct reader r = {.rest = buf_as_span(&bytes)};
 
-    record.hash = state_file_take_number(&r, UINT64_MAX);
-    record.count = r.rest.len > 0 ? state_file_take_number(&r, UINT32_MAX) : LEFTOVERS_MAX + 1;
-    return record;
+    *out = (struct record){0};
+    if (bytes.len == 0)
+        return rc;
+    out->hash = state_file_take_number(&r, UINT64_MAX);
+    out->count = r.rest.len > 0 ? state_file_take_number(&r, UINT32_MAX) : LEFTOVERS_MAX + 1;
+    return 0;
 }
 
 size_t leftovers_count(const struct destination *d)
@@ -54,10 +52,12 @@ int leftovers_note(const struct destination *d, const struct tree_node *content,
     if (count <= count_before)
         return 0;
 
-    const struct record before = read_record(d);
+    struct record before;
     const uint64_t hash = content_hash(content);
     SCOPED(buf) bytes = {0};
 
+    if (read_record(d, &before, e) != 0)
+        return e->code;
     state_file_add_number(&bytes, hash);
     state_file_add_number(&bytes, count - count_before + (hash == before.hash ? before.count : 0));
     if (destination_is_first(d) && !d->may_adopt && !d->spared.is_shared &&
@@ -68,8 +68,10 @@ int leftovers_note(const struct destination *d, const struct tree_node *content,
 
 int leftovers_check(const struct destination *d, const struct tree_node *content, struct err *e)
 {
-    const struct record record = read_record(d);
+    struct record record;
 
+    if (read_record(d, &record, e) != 0)
+        return e->code;
     if (record.count <= LEFTOVERS_MAX || record.hash != content_hash(content))
         return 0;
     return err_set(e, ERR_USAGE,

@@ -8,13 +8,63 @@
 #include "deliver/destination/mirror.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <unistd.h>
 
 #define SAVED "edits"
+#define LARGE                                                                                      \
+    "edits.large" /* a directory with a hard link to each file that is too large to read */
 
-/* What cannot be read is not saved. The change still keeps a copy of it. */
-static void add_edit(const struct destination *d, const char *path, struct base base,
-                     struct buf *out)
+#define IS_LARGE ((mode_t)1 << 16) /* in a saved mode: the bytes are the path of that link */
+
+struct saved_edit {
+    struct files_rights rights; /* its mode has the type, and is 0 for a deletion */
+    struct span acl, bytes;
+};
+
+/* Returns 0 or -errno. */
+static int link_large(const struct destination *d, const struct file_walk *w, const char *path,
+                      struct buf *link)
+{
+    buf_clear(link);
+    buf_printf(link, LARGE "/%016" PRIx64 COPIES_SUFFIX,
+               destination_sum(span_of(path), 0, SPAN("")));
+
+    struct span name = span_of(buf_cstr(link));
+    int dir = file_tree_open_directory_of(d->work, &name);
+    int rc = dir < 0 ? -errno : files_remove(dir, name.ptr);
+
+    if (rc == 0 && (linkat(w->dir, w->name, dir, name.ptr, 0) != 0 || !file_tree_sync(dir)))
+        rc = -errno;
+    if (dir >= 0)
+        close(dir);
+    return rc;
+}
+
+/* Returns 0 or -errno. */
+static int read_edit(const struct destination *d, struct file_walk *w, const char *path,
+                     struct files_rights *rights, struct buf *bytes)
+{
+    int rc = file_tree_status(w->dir, w->name, &w->status);
+    const mode_t mode = w->status.stx_mode;
+
+    if (S_ISREG(mode)) {
+        int fd = file_tree_open(w->dir, w->name);
+
+        rc = fd < 0 ? -errno : files_rights_read(fd, rights);
+        if (fd >= 0)
+            close(fd);
+    }
+    if (rc == 0 && (S_ISREG(mode) || S_ISLNK(mode)))
+        rc = destination_read_bytes(w, bytes);
+    rights->mode = rc == -EFBIG ? mode | IS_LARGE : mode;
+    return rc == -EFBIG ? link_large(d, w, path, bytes) : rc;
+}
+
+/* A directory or a special file has no bytes to put back. A large file that cannot be linked needs
+ * no saving, because a change that would replace it fails when it keeps its copy. */
+static int add_edit(const struct destination *d, const char *path, struct base base,
+                    struct buf *out, struct err *e)
 {
     SCOPED(buf) whole = {0}, bytes = {0};
     struct span name;
@@ -22,23 +72,26 @@ static void add_edit(const struct destination *d, const char *path, struct base 
     struct file_walk w = {.dir = destination_open_place(d, path, &whole, &name)};
 
     w.name = name.ptr;
-    if (w.dir >= 0 && file_tree_status(w.dir, w.name, &w.status) == 0 &&
-        (w.status.stx_mode == 0 || destination_read_bytes(&w, &bytes) == 0)) {
-        int fd = S_ISREG(w.status.stx_mode) ? file_tree_open(w.dir, w.name) : -1;
 
-        if (fd >= 0) {
-            (void)!files_rights_read(fd, &rights);
-            close(fd);
-        }
-        base_encode(out, path, base);
-        state_file_add_text(out, buf_as_span(&rights.acl));
-        state_file_add_number(out, w.status.stx_mode);
-        state_file_add_number(out, w.status.stx_uid);
-        state_file_add_number(out, w.status.stx_gid);
-        state_file_add_text(out, buf_as_span(&bytes));
-    }
+    int rc = w.dir < 0 ? -errno : read_edit(d, &w, path, &rights, &bytes);
+
     if (w.dir >= 0)
         close(w.dir);
+    if ((rights.mode & IS_LARGE) != 0 && (rc == -EXDEV || rc == -EPERM))
+        return 0;
+    if (rc != 0) {
+        content_refuse(path[0] != '\0' ? span_of(path) : buf_as_span(&d->name), strerror(-rc), e);
+        return e->code = rc;
+    }
+    if (rights.mode != 0 && !S_ISREG(rights.mode) && !S_ISLNK(rights.mode))
+        return 0;
+    base_encode(out, path, base);
+    state_file_add_text(out, buf_as_span(&rights.acl));
+    state_file_add_number(out, rights.mode);
+    state_file_add_number(out, w.status.stx_uid);
+    state_file_add_number(out, w.status.stx_gid);
+    state_file_add_text(out, buf_as_span(&bytes));
+    return 0;
 }
 
 int saved_edits_store(struct destination *d, struct err *e)
@@ -54,23 +107,23 @@ int saved_edits_store(struct destination *d, struct err *e)
     {
         const struct base base = bases_get(edits, path);
 
-        if (base.rest != BASE_RELEASED) /* after SIGHUP, it must not return */
-            add_edit(d, path, base, &bytes);
+        /* After SIGHUP, an edit must not return. */
+        if (base.rest != BASE_RELEASED && add_edit(d, path, base, &bytes, e) != 0)
+            return e->code;
     }
     return bytes.len > 0 ? state_file_update(destination_state(d), SAVED, buf_as_span(&bytes), e)
                          : saved_edits_forget(d, e);
 }
-
-struct saved_edit {
-    struct files_rights rights; /* its mode has the type, and is 0 for a deletion */
-    struct span acl, bytes;
-};
 
 /* Returns 0 or -errno. */
 static int stage_edit(const struct destination *d, const struct saved_edit *edit)
 {
     SCOPED(buf) target = {0};
 
+    if ((edit->rights.mode & IS_LARGE) != 0) {
+        buf_span(&target, edit->bytes);
+        return linkat(d->work, buf_cstr(&target), d->stage, d->name.ptr, 0) == 0 ? 0 : -errno;
+    }
     if (S_ISLNK(edit->rights.mode)) {
         buf_span(&target, edit->bytes);
         return symlinkat(buf_cstr(&target), d->stage, d->name.ptr) == 0 ? 0 : -errno;
@@ -122,7 +175,7 @@ static struct saved_edit take_edit(struct reader *r)
 {
     struct saved_edit edit = {.acl = state_file_take_text(r)};
 
-    edit.rights.mode = (mode_t)state_file_take_number(r, UINT16_MAX);
+    edit.rights.mode = (mode_t)state_file_take_number(r, IS_LARGE | UINT16_MAX);
     edit.rights.user = (uid_t)state_file_take_number(r, UINT32_MAX);
     edit.rights.group = (gid_t)state_file_take_number(r, UINT32_MAX);
     edit.bytes = state_file_take_text(r);
@@ -149,8 +202,9 @@ int saved_edits_add_taken(struct destination *d, struct err *e)
 
     json_object_foreach(edits, path, unused)
     {
-        if (base_is_none(bases_get(edits, path)))
-            add_edit(d, path, (struct base){0}, &bytes);
+        if (base_is_none(bases_get(edits, path)) &&
+            add_edit(d, path, (struct base){0}, &bytes, e) != 0)
+            return e->code;
     }
     return bytes.len > bytes_before
                ? state_file_write(destination_state(d), SAVED, buf_as_span(&bytes), e)
@@ -191,5 +245,10 @@ int saved_edits_forget(const struct destination *d, struct err *e)
 {
     const struct state_dir state = destination_state(d);
 
-    return state_file_may_exist(state, SAVED) ? state_file_remove(state, SAVED, e) : 0;
+    if (state_file_may_exist(state, SAVED) && state_file_remove(state, SAVED, e) != 0)
+        return e->code;
+
+    int rc = state_file_may_exist(state, LARGE) ? files_remove(state.fd, LARGE) : 0;
+
+    return rc == 0 ? 0 : err_sys(e, -rc, "remove %s/" LARGE, state.path);
 }

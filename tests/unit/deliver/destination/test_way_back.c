@@ -1,4 +1,5 @@
 /* Which modes are saved for files that may have to return. */
+#include "deliver/destination/saved_edits.h"
 #include "deliver/destination/way_back.h"
 #include "deliver/destination/written_names.h"
 #include "rig.h"
@@ -105,6 +106,21 @@ TEST(only_a_file_that_is_closed_to_us_is_saved_without_its_acl)
     ck_assert_uint_eq(saved_mode(CLOSED, KEY), 0200);
     ck_assert_int_ne(save(RIGHTS), 0);
     ck_assert_uint_eq(saved_mode(RIGHTS, KEY), 0);
+}
+
+TEST(what_cannot_be_read_is_not_saved_as_absent)
+{
+    ck_assert_int_eq(save(RIGHTS), 0);
+    sh("chmod 0 .dest.copse/rights; echo edit >dest/key");
+    obey_modes(true);
+    ck_assert_int_eq(save(RIGHTS), -EACCES);
+    ck_assert_int_eq(state_file_write(destination_state(&d), "sums", SPAN(""), &e), 0);
+    ck_assert_int_eq(saved_edits_store(&d, &e), 0);
+    sh("chmod 200 dest/key");
+    ck_assert_int_eq(saved_edits_store(&d, &e), -EACCES);
+    ck_assert_int_eq(saved_edits_add_taken(&d, &e), 0); /* it is saved already */
+    ck_assert_int_eq(saved_edits_forget(&d, &e), 0);
+    ck_assert_int_eq(saved_edits_add_taken(&d, &e), -EACCES);
 }
 
 static void add_private_file(struct buf *out, struct span path)
