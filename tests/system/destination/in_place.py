@@ -228,7 +228,9 @@ def test_files_and_directories_of_root():
             pull_as_other_user(m, "--shared", "/web", "dest")
             assert content(m.dest) == {"d": {}, **tree}
         (m.home / "file").write_text("old")
-        assert "cannot set the owner" in pull_as_other_user(m, "/web/b", "file", status=1)
+        assert "give it to this user with chown" in pull_as_other_user(m, "/web/b", "file", status=1)
+        os.chown(m.home / "file", 7, 7)
+        pull_as_other_user(m, "/web/b", "file")
 
 
 def test_a_shared_directory_gives_its_group():
