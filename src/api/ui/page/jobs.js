@@ -18,7 +18,8 @@ export const mayAskQueue = queue => queue !== '/' && mayReadInside(queue);
 export const FAILED = 'failed';
 export const isFailedQueue = queue => queue.endsWith(`/${FAILED}`) && parentOf(queue) !== '/';
 
-/* Returns the four numbers, and up to LIMIT `jobs` after the key AFTER. This needs a leader. A delayed job gets the time at which it is `due`. */
+/* Returns up to LIMIT `jobs` after the key AFTER, and without AFTER also the four numbers. This needs a leader.
+ * A delayed job gets the time at which it is `due`. */
 export async function readQueue(queue, limit, after) {
 	const query = new URLSearchParams({list: true, limit: Math.min(limit, LISTED_MAX), ...after && {after: after.slice(-NAME_DIGITS)}});
 	const said = await json(`${address(queue, 'pop')}?${query}`, {quiet: true}).catch(error => {
@@ -72,8 +73,9 @@ async function findQueues(directory) {
 
 async function readRunningIn(queue) {
 	const found = [];
-	for (let after; ;) {
-		const {running, jobs, more} = await readQueue(queue, LISTED_MAX, after);
+	for (let after, running; ;) {
+		const {jobs, more, ...numbers} = await readQueue(queue, LISTED_MAX, after);
+		running ??= numbers.running;
 		found.push(...jobs.filter(job => job.state === 'running'));
 		if (!more || found.length >= running) return found;
 		after = jobs.at(-1).key;
