@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: address release
-"""A rollback runs no job twice, drops none, and makes none due before its time."""
+"""A rollback or a move runs no job twice, drops none, and makes none due before its time."""
+import json
 import sys
 
 from lib.harness import run, wait_for
@@ -78,6 +79,44 @@ def test_a_cancelled_job_returns_with_its_delay():
             wait_for(lambda m=m: nodes(m, QUEUE) == [], "the delay stays")
             done = m.ctl("rollback", *{"key": [key], "change": ["--change", str(change), QUEUE], "jobs": ["--jobs", QUEUE]}[how])
             assert numbers(m, QUEUE) == [0, 0, 1, 0] and "_copse" not in done.stderr
+
+
+def test_a_failed_job_returns_with_its_reason():
+    for removed in "queue", "job":
+        with Member() as m:
+            add(m, "a", "replaced", queue=QUEUE)
+            for reason in "why", "of+the+old+value":
+                assert m.ask("PUT", hold(m, queue=QUEUE)[1], "failed=true&reason=" + reason).status == 204
+            m.put(listed(m, QUEUE + "/failed")[1]["key"], "new")
+            before = listed(m, QUEUE + "/failed")
+            assert [job.get("reason") for job in before] == ["why", None]
+            for key in [QUEUE] if removed == "queue" else [job["key"] for job in before]:
+                m.ctl("rm", "-r", key)
+                assert "_copse" not in m.ctl("rollback", key).stderr
+            assert listed(m, QUEUE + "/failed") == before
+
+
+def test_one_job_keeps_its_delay_in_a_copy_in_a_move_and_in_its_undo():
+    def state(queue):
+        return [(job["state"], job["attempts"], job.get("reason"), job.get("delay", 0) > MONTH_S - 3600) for job in listed(m, queue)]
+
+    delayed = [("delayed", 1, "busy", True)]
+    with Member() as m:
+        key = add(m, "a", queue=QUEUE)
+        name = key.removeprefix(QUEUE)
+        receipt = hold(m, queue=QUEUE)[1]
+        assert "a worker has that job" in m.ctl("mv", key, "/app/moved" + name, status=1).stderr
+        m.ctl("cp", key, "/free" + name)
+        assert state("/free") == [("waiting", 0, None, False)]
+        assert m.ask("PUT", receipt, "reason=busy&delay=%d" % MONTH_S).status == 204
+        m.ctl("cp", key, "/plain/value")
+        assert len(nodes(m, "/plain")) == 1
+        m.ctl("cp", key, "/copied" + name)
+        change = json.loads(m.ctl("-o", "json", "mv", key, "/app/moved" + name).stdout)["index"]
+        assert state("/copied") == state("/app/moved") == delayed
+        wait_for(lambda: nodes(m, QUEUE) == [], "the hidden keys stay")
+        m.ctl("rollback", "--change", str(change), "/app")
+        assert (state(QUEUE), state("/app/moved")) == (delayed, [])
 
 
 def test_a_delay_that_is_over_does_not_return():

@@ -12,12 +12,10 @@
 /* Beyond this, the hidden keys of further jobs stay until they expire. */
 #define NOTED_BYTES_MAX ((size_t)2 << 20)
 
-static const char *const prefixes[] = {QUEUE_CLAIM_PREFIX, QUEUE_NOTE_PREFIX, QUEUE_REASON_PREFIX};
-
 /* The transaction that deletes what one job has left. Starts zeroed. */
 struct cleanup {
     struct txn txn;
-    struct buf keys[CP_COUNT(prefixes)];
+    struct buf keys[QUEUE_HIDDEN_KEYS];
 };
 
 static void cleanup_fini(struct cleanup *c)
@@ -35,8 +33,8 @@ static bool plan(struct cleanup *c, struct store *store, struct span job)
     const struct node *root = version_root(store_pin(store, ENGINE_SLOT));
 
     t->condition[t->n_conditions++] = (struct txn_condition){job, TXN_EXISTS, .exists = false};
-    for (size_t i = 0; i < CP_COUNT(prefixes); i++) {
-        struct span key = queue_key_with(job, prefixes[i], &c->keys[i]);
+    for (size_t i = 0; i < QUEUE_HIDDEN_KEYS; i++) {
+        struct span key = queue_key_with(job, queue_hidden_prefixes[i], &c->keys[i]);
         const struct node *n = edit_node_at(root, key);
 
         if (n == NULL || node_is_dir(n) || node_is_tied(n))

@@ -6,6 +6,8 @@
 #include "data/store/path.h"
 
 #define SECOND_NS 1000000000
+/* Notes and reasons must not make a rollback too large for the memory. */
+#define NOTES_BYTES_MAX ((size_t)512 << 10)
 
 static const struct node *past_node_at(const struct past_tree *past, struct span key)
 {
@@ -71,20 +73,62 @@ static void add_write(struct txn_list *list, struct span key, const struct node 
                           .path = copy_of(key), .value = copy_of(node_value(then))};
 }
 
-static void add_delay(struct rollback_jobs *out, const struct past_tree *past, struct span job,
-                      bool knows_notes, int64_t now_ns)
+/* The state at R's index of the keys that one plan reads. */
+struct pasts {
+    struct past_tree *all; /* of the key of the rollback */
+    /* If that key is a job, its hidden keys lie outside of it. NULL: the history lacks one. */
+    struct past_tree *beside[QUEUE_HIDDEN_KEYS];
+    bool is_one_job;
+};
+
+static void pasts_fini(struct pasts *p)
 {
+    past_tree_free(p->all);
+    for (size_t i = 0; i < QUEUE_HIDDEN_KEYS; i++)
+        past_tree_free(p->beside[i]);
+}
+
+/* Only the claim is indispensable, because the job could otherwise run before its time. */
+static enum v2_code read_beside(struct pasts *p, const struct rollback_change *r,
+                                const struct version *v, struct span job, struct buf *cause)
+{
+    SCOPED(buf) text = {0}, ignored = {0};
+    for (size_t i = 0; i < QUEUE_HIDDEN_KEYS; i++) {
+        struct span key = queue_key_with(job, queue_hidden_prefixes[i], &text);
+        uint64_t found;
+        enum v2_code code = past_resolve(v, key, &(struct past_when){.index = r->before}, r->viewer,
+                                         &found, i == 0 ? cause : &ignored);
+        if (code != V2_OK && i == 0)
+            return code;
+        if (code == V2_OK &&
+            (p->beside[i] = past_tree_new(v, key, r->before, r->tree_bytes_max)) == NULL)
+            return V2_NO_MEMORY;
+    }
+    return V2_OK;
+}
+
+static void add_hidden_keys(struct rollback_jobs *out, const struct pasts *p, struct span job,
+                            int64_t now_ns)
+{
+    enum { CLAIM, NOTE, REASON };
     SCOPED(buf) text = {0};
-    struct span key = queue_key_with(job, QUEUE_CLAIM_PREFIX, &text);
-    const struct node *claim = past_node_at(past, key);
-    if (claim == NULL || node_expires_ns(claim) <= now_ns ||
-        !span_eq(node_value(claim), SPAN(QUEUE_DELAYED)))
-        return;
-    add_write(&out->delays, key, claim, now_ns);
-    key = queue_key_with(job, QUEUE_NOTE_PREFIX, &text);
-    const struct node *note = knows_notes ? past_node_at(past, key) : NULL;
-    if (note != NULL && node_expires_ns(note) > now_ns)
-        add_write(&out->notes, key, note, now_ns);
+    const struct node *job_then = past_node_at(p->all, job);
+    bool is_delayed = false;
+    for (size_t i = 0; i < QUEUE_HIDDEN_KEYS; i++) {
+        const struct past_tree *past = p->is_one_job ? p->beside[i] : p->all;
+        struct span key = queue_key_with(job, queue_hidden_prefixes[i], &text);
+        const struct node *then = past != NULL ? past_node_at(past, key) : NULL;
+        if (then == NULL || node_expires_ns(then) <= now_ns)
+            continue;
+        if (i == CLAIM) {
+            is_delayed = span_eq(node_value(then), SPAN(QUEUE_DELAYED));
+            if (is_delayed)
+                add_write(&out->delays, key, then, now_ns);
+        } else if ((i == REASON || is_delayed) && then->created > job_then->modified &&
+                   (out->notes_bytes += key.len + then->value_len) <= NOTES_BYTES_MAX) {
+            add_write(&out->notes, key, then, now_ns);
+        }
+    }
 }
 
 enum v2_code rollback_jobs_plan_delays(struct rollback_jobs *out, const struct rollback_change *r,
@@ -97,23 +141,15 @@ enum v2_code rollback_jobs_plan_delays(struct rollback_jobs *out, const struct r
     if (first == ops->n)
         return V2_OK;
 
-    SCOPED(buf) claim = {0};
-    if (span_eq(ops->op[first].op.path, key)) { /* the claim of that job lies outside the key */
-        uint64_t found;
-        key = queue_key_with(key, QUEUE_CLAIM_PREFIX, &claim);
-        enum v2_code code =
-            past_resolve(v, key, &(struct past_when){.index = r->before}, r->viewer, &found, cause);
-        if (code != V2_OK)
-            return code;
-    }
-    struct past_tree *past = past_tree_new(v, key, r->before, r->tree_bytes_max);
-    if (past == NULL)
-        return V2_NO_MEMORY;
-    for (unsigned i = first; i < ops->n; i++)
+    SCOPED(pasts) p = {.all = past_tree_new(v, key, r->before, r->tree_bytes_max),
+                       .is_one_job = span_eq(ops->op[first].op.path, key)};
+    enum v2_code code = p.all == NULL  ? V2_NO_MEMORY
+                        : p.is_one_job ? read_beside(&p, r, v, key, cause)
+                                       : V2_OK;
+    for (unsigned i = first; code == V2_OK && i < ops->n; i++)
         if (brings_job_back(v, &ops->op[i].op))
-            add_delay(out, past, ops->op[i].op.path, claim.len == 0, r->now_ns);
-    past_tree_free(past);
-    return V2_OK;
+            add_hidden_keys(out, &p, ops->op[i].op.path, r->now_ns);
+    return code;
 }
 
 static void free_writes(struct txn_list *list)

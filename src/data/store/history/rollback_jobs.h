@@ -13,8 +13,10 @@ struct rollback_jobs {
      * left its queue by itself, and not with its directory. Borrows from the version. */
     struct span example;
     /* A write of the claim for each job of the plan's transaction that comes back before it is due,
-     * and one of its note, which tells from when on it waits. They own their paths and values. */
+     * and one of its note, which tells from when on it waits. The notes also have the reason of
+     * any job that comes back. They own their paths and values. */
     struct txn_list delays, notes;
+    size_t notes_bytes;
 };
 
 /* Both look at the finished plan of R for KEY. They return V2_OK, or V2_NO_MEMORY if a past tree
