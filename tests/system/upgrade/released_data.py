@@ -6,6 +6,7 @@
 
 released/VERSION.tar.xz has a single member (`one`) and three (`m1` to `m3`), the flags they ran with, and what they answered.
 Since 3.1.0 it also has a member that was stopped (`stopped`), and in NAME.facts further requests with their responses.
+Since 3.2.0 it has a member with jobs in each state and with pushed commits (`expiring`), which `expiring.held` describes.
 tools/record-data writes such an archive. One that it writes with this program is opened too, which tests the tool.
 With --last-release, only the archives of that release are opened.
 The cluster runs at the addresses that its members know, in a network of its own; skipped where none can be made.
@@ -27,12 +28,14 @@ from lib.harness import wait_for
 from lib.member import Member, free_url
 from lib.own_network import own_network
 from lib.released_program import NEWEST
+from system.push.helpers.work_tree import commit
 from system.time.helpers.wrong_clock import LIBRARY, needs_faketime
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROUTES = ["/v2/keys/?recursive=true&sorted=true", "/v2/keys/_hidden?recursive=true&sorted=true",
           "/v2/keys/queue?recursive=true&sorted=true", "/v2/members"]
 FURTHER_AT = len(ROUTES) + 3  # where the answers to further_requests() begin
+NO_JOB = 611
 
 
 class Released(Member):
@@ -182,17 +185,50 @@ def test_three(top):
             check_facts(m, top, "three")
 
 
-def test_stopped(top):
-    """Its saved changes count for an hour. So it starts as after a reboot, with a clock that shows the time of its stop."""
+def back_in_time(top, name):
+    """The member will start as after a reboot, with a clock that shows the time of its stop. So nothing has expired."""
     needs_faketime()
-    m = Released(top, "stopped", new_addresses(top))
-    offset_s = os.path.getmtime(os.path.join(top, "stopped.flags")) + 1 - time.time()
+    m = Released(top, name, new_addresses(top))
+    offset_s = os.path.getmtime(os.path.join(top, name + ".flags")) + 1 - time.time()
     with open(os.path.join(m.data, "member", "time"), "r+b") as f:
         f.write(b"%016x" % 1)  # the id of the boot
     m.variables = {"LD_PRELOAD": LIBRARY, "FAKETIME": "%+d" % offset_s, "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
-    with m:
+    return m
+
+
+def test_stopped(top):
+    """Its saved changes count for an hour."""
+    with back_in_time(top, "stopped") as m:
         m.wait_healthy().put("/later")
         check_facts(m, top, "stopped")
+
+
+def check_jobs(m, key, held):
+    """The jobs are as they were, and each goes on from its state."""
+    def in_days(jobs):
+        return [{**job, "delay": round(job.get("delay", 0) / 86400)} for job in jobs]
+
+    def take():
+        job = m.ask("POST", "/v2/pop%s?ttl=600" % key).json
+        return job.get("errorCode") or (job["node"]["value"], job["attempt"], job.get("reason"))
+
+    for queue, jobs in held["jobs"].items():
+        assert in_days(map(json.loads, m.ctl("-o", "json", "queue", "--list", queue).stdout.splitlines())) == in_days(jobs)
+    assert [take(), take()] == [("retried", 3, "second"), NO_JOB]
+    assert m.ask("DELETE", held["receipt"]).status == 204
+    assert m.ctl("queue", "--retry-failed", key).stdout == "waiting 2\nrunning 1\ndelayed 2\nfailed 0\n"
+    assert [take(), take()] == [("failed", 1, None), ("spent", 1, None)]
+
+
+def test_expiring(top):
+    harness.needs("git")
+    checkout = pathlib.Path(top, "checkout")
+    commit(checkout, {"a": "unrelated"})
+    with back_in_time(top, "expiring") as m:
+        check_facts(m.wait_healthy(), top, "expiring")
+        for key, held in json.loads(pathlib.Path(top, "expiring.held").read_text("utf-8")).items():
+            check_jobs(m, key + "/jobs", held)
+            assert "lacks the commit " + held["commit"] in m.ctl("push", "--git", str(checkout), key + "/site", status=1).stderr
 
 
 def three(_top):
@@ -223,8 +259,8 @@ def main():
             top = os.path.join(scratch, os.path.basename(archive))
             os.mkdir(top)
             subprocess.run(["tar", "-xJf", archive, "-C", top], check=True)
-            has_stopped = os.path.exists(os.path.join(top, "stopped"))
-            status |= harness.run([test for test in tests if has_stopped or test is not test_stopped], names, jobs=4, args=[top])
+            lacking = [test for test, name in ((test_stopped, "stopped"), (test_expiring, "expiring")) if name not in os.listdir(top)]
+            status |= harness.run([test for test in tests if test not in lacking], names, jobs=4, args=[top])
         return status
     finally:
         shutil.rmtree(scratch)
