@@ -324,6 +324,55 @@ TEST(a_watch_needs_each_permission_that_it_uses)
     ck_assert(watch_goes_on("/db /db/*", "/db/*"));
 }
 
+#define RECORDS "/v2/keys/_copse-commits"
+
+/* The guest may read and write the pattern. A read that is admitted finds no key. */
+static const struct {
+    const char *pattern, *target;
+    bool may_read, may_write;
+} records[] = {
+    {"/a", RECORDS "/a/_pushes", true, true},
+    {"/a/*", RECORDS "/a/_pushes", true, true},
+    {"/a/*", RECORDS "/a/b/_pushes", true, true},
+    {"/a/*", RECORDS "/ab/_pushes", false, false},
+    {"/a/*", RECORDS "/_pushes", false, false},
+    {"/a/*", RECORDS "/a/b", true, false},
+    {"/a/*", RECORDS "/b/c", false, false},
+    {"/a/*", RECORDS "/a/_pushes/b/_pushes", true, false},
+    {"/a/*", "/v2/keys/_copse-commitz/a/_pushes", false, false},
+};
+
+TEST(the_record_of_pushes_has_the_permissions_of_its_key, .times = CP_COUNT(records))
+{
+    allow(records[_i].pattern, records[_i].pattern);
+    ck_assert_int_eq(ask(V2_M_GET, records[_i].target, ""), records[_i].may_read ? 404 : 401);
+    ck_assert_int_eq(ask(V2_M_DELETE, records[_i].target, ""),
+                     records[_i].may_write ? PROPOSED : 401);
+}
+
+TEST(the_permission_for_all_in_a_directory_allows_an_append_but_no_write_of_the_directory)
+{
+    const char *append = "{\"then\":[{\"action\":\"append\",\"key\":\"/q\",\"value\":\"1\"}]}";
+    const char *set = "{\"then\":[{\"action\":\"set\",\"key\":\"/q\",\"value\":\"1\"}]}";
+    allow("", "/q/*");
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", append), PROPOSED);
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", set), 401);
+    allow("", "/q/0*");
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/txn", append), 401);
+}
+
+TEST(counting_jobs_takes_the_permission_to_read_and_taking_one_also_that_to_write)
+{
+    allow("/q/*", "");
+    ck_assert_int_eq(ask(V2_M_GET, "/v2/pop/q", ""), 200);
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/pop/q", ""), 401);
+    allow("/q/0*", "/q/*"); /* this leaves out the hidden keys of jobs */
+    ck_assert_int_eq(ask(V2_M_GET, "/v2/pop/q", ""), 401);
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/pop/q", ""), 401);
+    allow("/q/*", "/q/*");
+    ck_assert_int_eq(ask(V2_M_POST, "/v2/pop/q", ""), 404);
+}
+
 TEST(under_the_name_etcd_a_guest_gets_no_more_than_from_etcd)
 {
     api.policy = (struct policy){.checks_only_named_path = true, .guest_needs_no_star = true};
