@@ -39,6 +39,8 @@ def test_each_write_counts_but_a_refresh_does_not(m):
     m.ctl("rm", "/k")
     m.put("/k")
     assert facts(m, "/k")["version"] == 1
+    assert m.ask("PUT", "/v2/keys/new", "refresh=true&ttl=900&prevExist=false").status == 201
+    assert facts(m, "/new")["version"] == 1
 
 
 def test_only_a_read_that_asks_shows_them(m):
@@ -107,6 +109,7 @@ def test_a_bad_mode_writes_nothing(m):
         assert m.ask("PUT", "/v2/keys/k", "value=1&mode=" + mode).status == 400
         assert m.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": "/k", "value": "1", "mode": mode}]}).status == 400
         assert "--mode must be" in m.ctl("set", "--mode", mode, "/k", "1", status=1).stderr
+    m.ctl("set", "--mode", "600", status=1)  # the check of the mode must not outvote the missing key
     for form in "dir=true&", "dir=true&value=1&", "refresh=true&ttl=900&value=&", "":
         assert "only be written with a value" in m.ask("PUT", "/v2/keys/k", form + "mode=700").text
     for fields in {"dir": True}, {}:
