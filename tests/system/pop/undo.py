@@ -6,22 +6,22 @@ import sys
 
 from lib.harness import run, wait_for
 from lib.member import Member
-from system.pop.helpers.queues import add, hold, listed, nodes, numbers, refusal, take, values
+from system.pop.helpers.queues import add, claim_of, hold, listed, nodes, numbers, refusal, take, values
 
 QUEUE = "/app/q"
 MONTH_S = 2592000
 
 
 def test_the_undo_of_a_large_queue_keeps_all_delays():
-    """With its delays, the first is too large for one transaction. The second is too large without them."""
+    """One transaction has no room for the notes of the first, for the delays of the second, and for the jobs of the third."""
     with Member() as m:
-        for batches, options in (2, []), (4, ["--in-steps"]):
-            queue = "/q%d" % batches
+        for batches, size, options in (2, 700, []), (2, 1100, []), (4, 1100, ["--in-steps"]):
+            queue = "/q%d" % (batches * size)
             for _ in range(batches):
-                m.ask("POST", "/v2/txn", {"then": [{"action": "append", "key": queue, "value": "x", "delay": MONTH_S}] * 1100})
+                m.ask("POST", "/v2/txn", {"then": [{"action": "append", "key": queue, "value": "x", "delay": MONTH_S}] * size})
             m.ctl("rm", "-r", queue)
             m.ctl("rollback", *options, queue)
-            assert numbers(m, queue) == [0, 0, 1100 * batches, 0]
+            assert numbers(m, queue) == [0, 0, size * batches, 0]
 
 
 def test_jobs_go_back_only_if_the_caller_says_so():
@@ -79,6 +79,29 @@ def test_a_cancelled_job_returns_with_its_delay():
             wait_for(lambda m=m: nodes(m, QUEUE) == [], "the delay stays")
             done = m.ctl("rollback", *{"key": [key], "change": ["--change", str(change), QUEUE], "jobs": ["--jobs", QUEUE]}[how])
             assert numbers(m, QUEUE) == [0, 0, 1, 0] and "_copse" not in done.stderr
+
+
+def test_a_directory_with_the_name_of_a_job_and_a_temporary_queue_stop_no_rollback():
+    with Member() as m:
+        m.put("/app/temporary", "&dir=true&ttl=600")
+        add(m, "taken", queue="/app/temporary")
+        to = m.put("/app/setting", "good")
+        take(m, queue="/app/temporary")
+        add(m, "&dir=true", queue=QUEUE)
+        m.put("/app/later", "&dir=true&ttl=600")
+        add(m, "new", queue="/app/later")
+        m.ctl("rollback", "--to", str(to), "/app")
+        assert m.node(QUEUE) is None and values(m, "/app/later") == ["new"]
+
+
+def test_the_undo_of_an_edit_does_not_delay_a_job_again():
+    with Member() as m:
+        key = add(m, "a&delay=%d" % MONTH_S, queue=QUEUE)
+        to = m.index()
+        m.put(key, "edited")
+        m.ctl("rm", claim_of(key))
+        m.ctl("rollback", "--to", str(to), QUEUE)
+        assert values(m, QUEUE) == ["a"]
 
 
 def test_a_failed_job_returns_with_its_reason():

@@ -214,3 +214,42 @@ TEST(a_walk_finds_exactly_the_free_jobs, .times = SEEDS, .unless = UNDER_THREAD_
         store_unpin(model.store, OLD_SLOT);
     store_free(model.store);
 }
+
+/* Adds the jobs 1 to 1000, and claims all but `free_name`. Other keys follow the claims. */
+static void fill_but(const char *queue, unsigned free_name)
+{
+    SCOPED(buf) key = {0};
+    snprintf(model.queue, sizeof model.queue, "%s", queue);
+    for (unsigned name = 1; name <= 1000; name++) {
+        apply(OP_PUT, 0, key_of(name, "", &key));
+        apply(OP_PUT, 0, key_of(name, name != free_name ? QUEUE_CLAIM_PREFIX : "z", &key));
+    }
+    apply(OP_PUT, 0, key_of(free_name, QUEUE_OWN_PREFIX "other-", &key));
+}
+
+/* Returns the name of the first free job after the name `after`, or 0. */
+static uint64_t first_free(const char *queue, const char *after)
+{
+    struct job_walk w;
+    uint64_t name = 0;
+    ck_assert(job_walk_begin(&w, store_pin(model.store, NEW_SLOT), span_of(queue)));
+    job_walk_seek(&w, span_of(after));
+    const struct node *job = job_walk_next_free(&w);
+    ck_assert(job == NULL || num_u64(node_key(job), &name));
+    store_unpin(model.store, NEW_SLOT);
+    return name;
+}
+
+TEST(a_run_hides_no_job_of_another_queue_and_none_before_its_start)
+{
+    model.store = store_new();
+    fill_but("/middle", 500);
+    fill_but("/last", 1000);
+    store_publish(model.store);
+    for (unsigned round = 0; round < 2; round++) {
+        ck_assert_uint_eq(first_free("/last", ""), 1000);
+        ck_assert_uint_eq(first_free("/middle", "00000000000000000500"), 0);
+        ck_assert_uint_eq(first_free("/middle", ""), 500);
+    }
+    store_free(model.store);
+}
