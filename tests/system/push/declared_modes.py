@@ -76,6 +76,8 @@ def test_a_fresh_clone_and_each_of_its_parts_get_the_same_modes(r):
     assert modes(r, "/one") == {"db": "600", "link": "600", "v/password": "600"}
     declare(r, "run 700", "ci/bin")
     refused(r, "bin/.copsemodes: git does not track this", "--git", "ci", "@/all")
+    r.ctl("push", "ci/bin", "@/bin")
+    assert modes(r, "/bin") == {"run": "700"}
 
 
 def test_the_declarations_as_editors_save_them(r):
@@ -103,6 +105,31 @@ def test_a_mistaken_line_stops_every_push_below_it(r):
     assert said(r, "src/web", "@/web") == said(r, "--exclude", "secrets", "src", "@/rest") == ""
 
 
+def test_the_search_for_a_file_that_a_line_closes_follows_one_link(r):
+    save(r, {"a": 0o644, "sub/b": 0o644})
+    (r.home / "src/loop").symlink_to(".")
+    (r.home / "src/sub/up").symlink_to("..")
+    declare(r, "loop/sub/b 600")
+    r.ctl("push", "src/a", "@")
+    declare(r, "loop/sub/up/a 600")
+    refused(r, "closes no file", "src/a", "@")
+    save(r, {".git/config": 0o644, "s.copsemodes": 0o644})  # the second has no say over the names that begin with s
+    for name in "config", ".copsemodes":
+        declare(r, name + " 600")
+        refused(r, "closes no file", "src/a", "@")
+    declare(r, "b", "src/sub")
+    assert "closes no file" not in refused(r, "sub/.copsemodes:1: write a pattern", "src/a", "@")
+
+
+def test_a_declaration_needs_no_git_above_the_checkout_and_no_mode_on_disk(r):
+    save(r, {"a": 0o644, "public": 0o600})
+    commit(r.home / "src", {})
+    declare(r, "a 600\npublic 644", ".")
+    for option in "--git", "--ignore-modes":
+        assert said(r, option, "src", "@/" + option) == ""
+        assert modes(r, "/" + option) == {"a": "600", "public": "644"}
+
+
 def test_declarations_that_cannot_be_read_are_not_taken_for_missing(r):
     save(r, {"a": 0o644})
     path = r.home / "src/.copsemodes"
@@ -121,11 +148,12 @@ def test_the_declarations_of_a_stranger_in_a_shared_directory_do_not_count(r):
         raise Skipped("only root can give a file away")
     save(r, {"src/a": 0o600}, "shared")
     declare(r, "a 644", "shared")
-    os.chown(r.home / "shared/.copsemodes", 65534, -1)
-    for mode, key in (0o1777, "600"), (0o755, "644"):
+    for number, (author, owner, mode, wanted) in enumerate([(7, 0, 0o1777, "600"), (7, 0, 0o755, "644"), (0, 7, 0o1777, "644"), (7, 7, 0o1777, "644")]):
+        os.chown(r.home / "shared/.copsemodes", author, -1)
+        os.chown(r.home / "shared", owner, -1)
         (r.home / "shared").chmod(mode)
-        r.ctl("push", "shared/src", "@/" + key)
-        assert modes(r, "/" + key) == {"a": key}
+        r.ctl("push", "shared/src", "@/%d" % number)
+        assert modes(r, "/%d" % number) == {"a": wanted}
 
 
 def test_only_a_declaration_closes_or_opens_a_key(r):
@@ -139,6 +167,9 @@ def test_only_a_declaration_closes_or_opens_a_key(r):
     assert said(r, "src", "@").splitlines() == [
         "Mode of @/db: 600 -> 640; pull opens no file that exists, unless you give it a --mode", "Mode of @/open: 644 -> 600"]
     assert "Mode of @/open: 600 -> 644" in said(r, "--mode", "open=644", "src", "@")
+    r.store({"was-dir/a": "1", "gone": "1"})
+    save(r, {"run": 0o755, "was-dir": 0o600})
+    assert "Mode of @/run: 600 -> 700\n" in said(r, "--delete", "src", "@") and modes(r)["was-dir"] == "600"
 
 
 def test_a_private_file_is_not_written_into_an_open_key(r):
@@ -168,11 +199,12 @@ def test_a_dry_run_shows_that_the_next_renewal_of_a_certificate_will_be_refused(
 
 
 def test_a_new_key_needs_a_line_if_git_the_umask_or_a_directory_has_closed_its_file(r):
-    odd = "#odd [1] "
+    odd = "#odd #[1]\n\x7f "
     save(r, {"a": 0o644, odd: 0o600, " d/x\ty": 0o600})
     commit(r.home / "src", {})
     text = refused(r, UNDECLARED, "--git", "src", "@")
     assert advised_lines(refused(r, UNDECLARED, "src", "@", mask=0o077)) == advised_lines(text)
+    assert "odd ?" in advised_lines(text) and "\x7f" not in text, "a blank in the middle stays"
     save(r, {"vpn/conf": 0o644})
     (r.home / "src").chmod(0o700)  # as mktemp -d makes it
     (r.home / "src/vpn").chmod(0o750)
@@ -196,11 +228,11 @@ def test_the_directories_above_the_target_of_a_linked_source_do_not_count(r):
 
 def test_a_file_below_a_directory_that_the_user_may_not_enter(r):
     """After sudo -u, the working directory is still in the home of root."""
-    def push_locked_in():
+    def push_locked_in(closed="src"):
         script = 'chmod 0 "$0" && "$@"; status=$?; chmod 700 "$0"; exit $status'
         limited = ["setpriv", "--bounding-set=-dac_override,-dac_read_search"] if os.geteuid() == 0 else []
         words = r.member.ctl_words("push", "a", r.key + "/a")
-        return subprocess.run(["sh", "-c", script, r.home / "src", *limited, *words], cwd=r.home / "src/work/sub", env=r.env, text=True,
+        return subprocess.run(["sh", "-c", script, r.home / closed, *limited, *words], cwd=r.home / "src/work/sub", env=r.env, text=True,
                               capture_output=True, check=False, timeout=PATIENCE_S)
     if os.geteuid() == 0 and subprocess.run("setpriv --bounding-set=-dac_override true", shell=True, check=False).returncode != 0:
         raise Skipped("root cannot give up its right to enter all directories")
@@ -209,6 +241,9 @@ def test_a_file_below_a_directory_that_the_user_may_not_enter(r):
     assert done.returncode == 0 and modes(r) == {"a": "640"}, done
     declare(r, "sub/a 600", "src/work")
     assert "a: Permission denied" in push_locked_in().stderr, "its declarations are not passed over"
+    save(r, {"work/closed/b": 0o644})
+    declare(r, "b 600", "src/work")
+    assert "closes no file" in push_locked_in("src/work/closed").stderr
 
 
 def test_the_advice_has_a_limit(r):
@@ -238,8 +273,11 @@ def test_a_mode_for_all_files_opens_no_closed_key(r):
     for number, options in enumerate([(), ("--mode", "644"), ("--mode", "*=644")]):
         r.ctl("push", *options, "src", "@/%d" % number)
         assert modes(r, "/%d" % number) == {"a": "644", "db": "600"}
-    r.ctl("push", "--mode", "644", "src/db", "@/db")
-    assert modes(r, "/db") == {"": "644"}
+    for mode, key in ("644", "/db"), ("*=644", "/0/db"):
+        r.ctl("push", "--mode", mode, "src/db", "@" + key)
+        assert modes(r, key) == {"": "644"}
+    for mode in "600", "640":
+        r.ctl("push", "--mode", mode, "src", "@/1")
     save(r, {"v.yaml": (0o600, "a: 1")}, "other")
     r.ctl("push", "other/v.yaml", "@/v")
     refused(r, "as in NAME=600", "--mode", "644", "other/v.yaml", "@/v")
@@ -252,6 +290,13 @@ def test_a_closing_mode_must_close_a_file(r):
         refused(r, "closes no file", *(word for pattern in patterns for word in ("--mode", pattern)), "src", "@")
     assert said(r, "--mode", "d*=600", "--mode", "db=640", "--mode", "bin=755", "src", "@") == "Warning: --mode: no file matches bin\n"
     assert modes(r) == {"a": "644", "db": "640"}
+    save(r, {"v.yaml": (0o644, "a: 1")})
+    for source, key in ("db", "/one"), ("v.yaml", "/split"):  # the name of a source that is one file counts too
+        refused(r, "closes no file", "--mode", "other=600", "src/" + source, "@" + key)
+        r.ctl("push", "--mode", source + "=600", "src/" + source, "@" + key)
+        assert list(modes(r, key).values()) == ["600"]
+    refused(r, "closes no file", "--mode", "src=600", "src", "@")
+    assert said(r, "--mode", "a=755", "src", "@/new") == ""
 
 
 def test_the_x_comes_from_git_if_that_distrusts_the_disk(r):
