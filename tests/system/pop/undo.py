@@ -142,6 +142,20 @@ def test_one_job_keeps_its_delay_in_a_copy_in_a_move_and_in_its_undo():
         assert (state(QUEUE), state("/app/moved")) == (delayed, [])
 
 
+def test_the_copy_of_a_job_without_a_delay_needs_to_read_only_its_claim():
+    key = "/sim/" + "8" * 20
+    with Member() as m:
+        m.put(key, "a")
+        for words in ("user", "add", "root:r"), ("user", "add", "ann:a"), ("user", "grant", "--read", key, "ann"), ("auth", "enable"):
+            m.ctl(*words)
+        m.ctl("-u", "root:r", "role", "remove", "guest")
+        m.ctl("-u", "root:r", "user", "grant", "--write", "/new", "ann")
+        copy = "-u", "ann:a", "cp", key, "/new/" + "9" * 20
+        assert "user grant --read " + claim_of(key) in m.ctl(*copy, status=4).stderr
+        m.ctl("-u", "root:r", "user", "grant", "--read", claim_of(key), "ann")
+        m.ctl(*copy)
+
+
 def test_a_delay_that_is_over_does_not_return():
     with Member() as m:
         add(m, "soon&delay=1", queue=QUEUE)
