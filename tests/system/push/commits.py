@@ -170,6 +170,9 @@ def test_a_record_that_a_gateway_refuses_is_not_absent(m):
     push(m, "repo", "/cfg")
     with Mock(answer) as gateway:
         words = "--endpoints", gateway.url, "push", "--git"
+        for status in 408, 429:  # these pass by themselves
+            done = m.ctl(*words, "old", "/cfg", status=None)
+            assert done.returncode != 0 and str(status) in done.stderr and "--force" not in done.stderr and m.get("/cfg/web/a") == "2"
         for status in 403, 404:
             text = m.ctl(*words, "old", "/cfg", status=1).stderr
             assert text.startswith("cannot read which commit was pushed last") and "--force" in text and m.get("/cfg/web/a") == "2"
