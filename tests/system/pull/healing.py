@@ -134,6 +134,19 @@ def test_going_back_restores_modes_and_owners():
         assert content(m.dest) == good and rights() == {**before, "private/password": (0o640, *before["private/password"][1:])}
 
 
+def test_going_back_says_that_it_cannot_read_the_saved_modes():
+    service = "--health", "! grep -qs bad dest/conf", *SHORT
+    with Service() as m:
+        m.store({"conf": "good"})
+        m.pull(*service)
+        m.store({"conf": "bad"})
+        assert "does not restore modes" not in m.pull(*service, status=6).stderr
+        m.store({"conf": "bad again"})
+        text = m.pull(*service, "--reload", "echo junk >.dest.copse/rights", status=6).stderr
+        assert WENT_BACK in text and "rights is damaged; going back does not restore modes" in text
+        assert content(m.dest) == {"conf": b"good"}
+
+
 def test_going_back_over_two_changes_restores_the_mode_of_a_removed_file():
     health = "--health", "! grep -qs bad dest/conf"
     with Service() as m:
