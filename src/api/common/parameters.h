@@ -83,7 +83,7 @@ enum form_use {
     X(ATTEMPTS, "attempts", FOR_TAKE)                                                              \
     X(DELAY, "delay", FOR_POST | FOR_VERDICT)                                                      \
     X(REASON, "reason", FOR_VERDICT)                                                               \
-    X(RETRY_FAILED, "retryFailed", FOR_RETRY)                                                      \
+    X(RETRY, "retry", FOR_RETRY)                                                                   \
     X(LIST, "list", 0)                                                                             \
     X(WORKER, "worker", FOR_TAKE)                                                                  \
     X(KEEP_PLACE, "keepPlace", FOR_VERDICT)                                                        \

@@ -1,4 +1,4 @@
-/* pop_retry: PUT /v2/pop/QUEUE with retryFailed=true moves the failed jobs back.
+/* pop_retry: PUT /v2/pop/QUEUE with retry=true moves the failed jobs back.
  *
  * That takes any number of transactions. The request's step has the index at which it began, and
  * the name of the last job that it has moved. Jobs that fail after that index stay, so the request

@@ -25,7 +25,7 @@ const drawRow = ({key, state, attempts, reason}) => el('tr', {identity: key}, el
 
 function askToRetry(queue, failed) {
 	return ask(`Retry the failed jobs of ${queue}?`, el('button.main', 'Retry'), async () => {
-		await json(address(queue, 'pop'), {method: 'PUT', body: new URLSearchParams({retryFailed: true})});
+		await json(address(queue, 'pop'), {method: 'PUT', body: new URLSearchParams({retry: true})});
 	}, el('p', `This moves ${count(failed, 'job')} back into the queue, and any that fail meanwhile. Their attempts begin again.`));
 }
 
