@@ -1,6 +1,8 @@
 /* base64: see base64.h. */
 #include "base/base64.h"
 
+#include <limits.h>
+
 static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 void base64_encode(struct buf *out, struct span s)
@@ -20,15 +22,40 @@ void base64_encode(struct buf *out, struct span s)
     }
 }
 
+/* Returns -1 for what is no digit. */
 static int value(char c)
 {
-    if (c >= 'A' && c <= 'Z')
-        return c - 'A';
-    if (c >= 'a' && c <= 'z')
-        return c - 'a' + 26;
-    if (c >= '0' && c <= '9')
-        return c - '0' + 52;
-    return c == '+' ? 62 : c == '/' ? 63 : -1;
+    /* clang-format off */
+    static const unsigned char one_more[UCHAR_MAX + 1] = {
+        ['A'] =  1,  2,  3,  4,  5,  6,  7,  8,  9, 10, 11, 12, 13,
+                14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26,
+        ['a'] = 27, 28, 29, 30, 31, 32, 33, 34, 35, 36, 37, 38, 39,
+                40, 41, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 52,
+        ['0'] = 53, 54, 55, 56, 57, 58, 59, 60, 61, 62,
+        ['+'] = 63,
+        ['/'] = 64,
+    };
+    /* clang-format on */
+
+    return one_more[(unsigned char)c] - 1;
+}
+
+/* Decodes groups of four digits, which is most of any text, and returns what follows them. */
+static struct span decode_whole_groups(struct buf *out, struct span s)
+{
+    for (; s.len >= 4; s = span_from(s, 4)) {
+        int a = value(s.ptr[0]), b = value(s.ptr[1]), c = value(s.ptr[2]), d = value(s.ptr[3]);
+
+        if ((a | b | c | d) < 0)
+            break;
+
+        const unsigned char bytes[] = {(unsigned char)(a << 2 | b >> 4),
+                                       (unsigned char)(b << 4 | c >> 2),
+                                       (unsigned char)(c << 6 | d)};
+
+        buf_add(out, bytes, sizeof(bytes));
+    }
+    return s;
 }
 
 bool base64_decode(struct buf *out, struct span s, enum base64_rule rule)
@@ -37,6 +64,7 @@ bool base64_decode(struct buf *out, struct span s, enum base64_rule rule)
     unsigned bits = 0, n = 0, pads = 0;
 
     buf_reserve(out, s.len / 4 * 3 + 3);
+    s = decode_whole_groups(out, s);
     for (size_t i = 0; i < s.len; i++) {
         char c = s.ptr[i];
         int v = value(c);

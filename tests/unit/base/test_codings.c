@@ -45,6 +45,26 @@ TEST(base64, .times = CP_COUNT(base64_rows))
     }
 }
 
+TEST(base64_takes_its_digits_and_no_other_byte)
+{
+    const struct span digits =
+        SPAN("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
+
+    for (int i = 0; i < 4 * 256; i++) {
+        char text[] = "AAAAAAAA";
+        const char c = (char)(i / 4);
+        SCOPED(buf) bytes = {0}, again = {0};
+
+        text[i % 4] = c;
+
+        bool is_valid = base64_decode(&bytes, span_make(text, 8), BASE64_STRICT);
+
+        ck_assert_int_eq(is_valid, span_contains(digits, span_make(&c, 1)));
+        base64_encode(&again, buf_as_span(&bytes));
+        ck_assert(!is_valid || span_eq(buf_as_span(&again), span_make(text, 8)));
+    }
+}
+
 static const struct {
     const char *text;
     bool fixed, whole; /* taken by hex_fixed with 4 digits; by hex_u64 */
