@@ -72,7 +72,7 @@ static mode_t saved_mode(enum saved_file file, size_t node)
     if (file == CLOSED)
         ck_assert_int_eq(way_back_read_closed(&d, content, rights, &e), 0);
     else
-        way_back_read_rights(&d, content, rights);
+        ck_assert_int_eq(way_back_read_rights(&d, content, rights, &e), 0);
 
     mode_t mode = rights[node].mode & ACCESSPERMS;
 
@@ -114,6 +114,7 @@ TEST(what_cannot_be_read_is_not_saved_as_absent)
     sh("chmod 0 .dest.copse/rights; echo edit >dest/key");
     obey_modes(true);
     ck_assert_int_eq(save(RIGHTS), -EACCES);
+    ck_assert_int_eq(way_back_read_rights(&d, NULL, NULL, &e), -EACCES);
     ck_assert_int_eq(state_file_write(destination_state(&d), "sums", SPAN(""), &e), 0);
     ck_assert_int_eq(saved_edits_store(&d, &e), 0);
     sh("chmod 200 dest/key");
