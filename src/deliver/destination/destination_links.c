@@ -165,11 +165,12 @@ static bool has_staged_directory(const struct destination *d, const struct file_
     return exists;
 }
 
-/* Once for each directory, because there can be thousands of links. */
-static bool sync_stage(const struct destination *d)
+/* Once for each directory, because there can be thousands of links. One that is closed to us only
+ * clears `can_exchange`. */
+static int sync_stage(const struct destination *d, bool *can_exchange, struct err *e)
 {
     struct file_walk w;
-    bool good = true;
+    int errnum = 0;
 
     file_walk_begin(&w, d->stage, d->name.ptr);
     while (file_walk_next(&w)) {
@@ -178,14 +179,20 @@ static bool sync_stage(const struct destination *d)
 
         int dir = file_tree_open(w.dir, w.name);
 
-        good = dir >= 0 && file_tree_sync(dir) && good;
-        if (dir >= 0)
-            close(dir);
+        if (dir < 0) {
+            *can_exchange = false;
+            continue;
+        }
+        if (!file_tree_sync(dir))
+            errnum = errno;
+        close(dir);
     }
-    return file_walk_end(&w, 0, NULL) == 0 && good;
+    if (file_walk_end(&w, 0, NULL) != 0)
+        *can_exchange = false;
+    return errnum == 0 ? 0 : err_sys(e, errnum, "sync %s", d->staged_path.ptr);
 }
 
-bool destination_link_spared(struct destination *d)
+int destination_link_spared(struct destination *d, bool *can_exchange, struct err *e)
 {
     struct file_walk w;
     const char *path;
@@ -206,10 +213,8 @@ bool destination_link_spared(struct destination *d)
             d->unlinked.len == 0)
             buf_span(&d->unlinked, buf_as_span(&w.path));
     }
-
-    bool has_seen_all = file_walk_end(&w, 0, NULL) == 0;
-
-    return sync_stage(d) && has_seen_all && d->unlinked.len == 0;
+    *can_exchange = file_walk_end(&w, 0, NULL) == 0 && d->unlinked.len == 0;
+    return sync_stage(d, can_exchange, e);
 }
 
 /* What stays by mistake is not lost: the end of the change moves it back. */
