@@ -148,6 +148,16 @@ def double_click(p):
     p.check_done()
 
 
+def double_click_that_outlasts_the_write(p):
+    """Its second half begins while the write has disabled the button, and ends after that."""
+    p.begin()
+    x, y = p.middle(p.action.button)
+    for is_disabled, kind in ("true", "mousePressed"), ("false", "mouseReleased"):
+        p.page.run("document.querySelector(%r).disabled = %s" % (p.action.button, is_disabled))
+        p.page.command("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=2)
+    p.finish()
+
+
 def slow_response(p):
     """The person clicks again, tries to cancel, and types on."""
     fields = "[...document.querySelectorAll(':is(dialog, .editor) :is(input, textarea)')].map(e => e.value)"
@@ -522,6 +532,7 @@ MORE = {
                    saving_and_typing_on),
     "rename": HABITS,
     "create": (another_key_while_slow, saving_and_typing_on, typing_while_saving, typing_after_a_second_save),
+    "make_directory": (double_click_that_outlasts_the_write,),
     "overwrite": (typing_after_a_conflict, only_the_keyboard, colleague_writes_meanwhile),
     "delete": (held_key, dialog_under_the_pointer, slow_next_key, colleague_writes, tree_that_scrolls),
     "delete_directory": (colleague_adds, colleague_replaces, heartbeat, slow_dialog),

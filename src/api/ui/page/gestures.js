@@ -44,9 +44,10 @@ addEventListener('mousedown', event => {
 	else firstClick = event;
 }, true);
 
+/* A disabled button gets no mousedown, but it gets the click if its write ends in between. */
 addEventListener('click', event => {
-	const isByMouse = event.detail > 0;
-	if (isByMouse && dropsClick) drop(event);
+	const isByMouse = event.detail > 0, isRepeated = event.detail > 1 && event.target.closest(CONTROLS);
+	if (isByMouse && dropsClick || isRepeated) drop(event);
 }, true);
 
 addEventListener('keydown', event => {
