@@ -9,11 +9,12 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #define SAVED "edits"
-#define LARGE                                                                                      \
-    "edits.large" /* a directory with a hard link to each file that is too large to read */
+/* A directory with a hard link to each file that is too large to read. */
+#define LARGE "edits.large"
 
 #define IS_LARGE ((mode_t)1 << 16) /* in a saved mode: the bytes are the path of that link */
 
@@ -149,10 +150,20 @@ static int stage_edit(const struct destination *d, const struct saved_edit *edit
     return rc != 0 ? rc : closed;
 }
 
-static int write_edit(const struct destination *d, const char *path, const struct saved_edit *edit,
-                      struct err *e)
+static void warn_not_written(const struct destination *d, const char *path, const char *reason)
+{
+    struct err e;
+
+    content_refuse(path[0] != '\0' ? span_of(path) : buf_as_span(&d->name), reason, &e);
+    fprintf(stderr, "Warning: %s: an edit stays only among the copies of `copse kept`: %s\n",
+            d->path.ptr, e.text);
+}
+
+/* Returns whether the edit is in place. What has taken its place meanwhile stays. */
+static bool write_edit(const struct destination *d, const char *path, const struct saved_edit *edit)
 {
     SCOPED(buf) whole = {0};
+    struct err e = {0};
     struct span name;
     struct statx now;
     const int dir = destination_open_place(d, path, &whole, &name);
@@ -164,11 +175,13 @@ static int write_edit(const struct destination *d, const char *path, const struc
         rc = files_remove(dir, name.ptr);
     else if (rc == 0 && (rc = stage_edit(d, edit)) == 0)
         rc = mirror_run(d->work, NULL, (struct mirror_end){d->stage, d->name.ptr},
-                        (struct mirror_end){dir, name.ptr}, e);
+                        (struct mirror_end){dir, name.ptr}, &e);
     (void)!files_remove(d->stage, d->name.ptr); /* the end of the change retries */
     if (dir >= 0)
         close(dir);
-    return rc;
+    if (rc != 0 && rc != -EEXIST)
+        warn_not_written(d, path, e.code != 0 ? e.text : strerror(-rc));
+    return rc == 0;
 }
 
 static struct saved_edit take_edit(struct reader *r)
@@ -235,7 +248,7 @@ int saved_edits_put_back(struct destination *d, const struct files *files, struc
         if (!is_edited &&
             (bases_store(d, bases, e) != 0 || destination_mark_reload(d, true, e) != 0))
             return e->code;
-        if (is_edited || write_edit(d, path.ptr, &edit, &(struct err){0}) == 0)
+        if (is_edited || write_edit(d, path.ptr, &edit))
             edits_hold_one(d, path.ptr, base);
     }
     return 0;
