@@ -164,6 +164,8 @@ CP_NORETURN static void become(const struct program *p, pid_t parent, struct pro
     if (p->has_own_group) {
         setpgid(0, 0);
         prctl(PR_SET_PDEATHSIG, SIGKILL);
+        for (int end = 0; p->tripwire != NULL && end < 2; end++)
+            (void)fcntl(p->tripwire[end], F_SETOWN, -getpid());
     } else if (!descendants_are_visible()) {
         prctl(PR_SET_PDEATHSIG, SIGTERM); /* end_programs would not find it */
     }

@@ -24,6 +24,7 @@ struct program {
     int input;                  /* descriptor for standard input; 0: ours */
     bool has_own_group;         /* leads a new process group, and is killed if we die */
     int terminal;               /* that group takes over this terminal; 0: none */
+    const int *tripwire;        /* both ends of a pipe, whose signals go to that group; or NULL */
     /* only for program_run and program_job.h */
     int64_t timeout_ns; /* 0: none */
     struct buf *output; /* collects standard output; NULL: it goes to ours */

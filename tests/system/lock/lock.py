@@ -193,7 +193,6 @@ def test_client_is_killed():
 def test_killed_client_takes_the_process_group_along():
     with Bench() as b:
         client, child = b.holder(LONG, "trap '' TERM; sleep 600 & echo $!; wait")
-        b.await_renewals(1)  # by now, the client has finished starting its job
         client.process.kill()
         wait_for(lambda: state_of(child) == "Z", "the end of the command's child")
 

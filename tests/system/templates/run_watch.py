@@ -12,7 +12,7 @@ from lib.background import Background, state_of
 from lib.cluster import Cluster
 from lib.harness import needs, run, wait_for
 from lib.member import Member, environment
-from lib.probes import needs_process_ids
+from lib.probes import needs_process_ids, needs_tracing
 from system.ctl.helpers.typist import CTRL_C, CTRL_Z, Typist
 
 # A child of sh misses a signal that comes before its exec, and run waits for all children. So none of them may live long.
@@ -106,6 +106,16 @@ def test_a_program_that_ignores_sigterm_is_killed_with_its_children():
         assert [state_of(int(pid)) for pid in first] == ["Z", "Z"]
         client.kill()
         wait_for(lambda: all(state_of(int(pid)) == "Z" for pid in second), "the program outlives run")
+
+
+def test_a_kill_just_after_the_start_takes_the_children_along():
+    """strace holds run back at each new pipe, so the program is far ahead of whatever run does after the start."""
+    needs_tracing()
+    slow = "strace", "-o", "/dev/null", "-e", "trace=pipe2", "-e", "inject=pipe2:delay_exit=300000"
+    with member() as m, watching(m, 'sleep 1000 & echo "[$!]"; kill -9 $PPID; wait', prefix=slow) as client:
+        client.says("]")
+        child, = events(client)
+        wait_for(lambda: state_of(int(child)) == "Z", "the child outlives run")
 
 
 def test_the_new_program_gets_the_newest_variables_but_waits_for_no_silent_server():
