@@ -154,3 +154,34 @@ TEST(only_so_many_removed_files_are_remembered_as_closed, .times = 2)
     ck_assert_uint_eq(saved_mode(file, LAST), 0600);
     ck_assert_uint_eq(saved_mode(file, OVER), file == CLOSED ? 0 : 0600);
 }
+
+static int read_saved(enum saved_file file, struct span bytes)
+{
+    static const struct tree_node top = {.key = SPAN("/web"), .is_dir = true, .count = 1};
+    SCOPED(files_rights) rights = {0};
+
+    ck_assert_int_eq(
+        state_file_write(destination_state(&d), file == CLOSED ? "closed" : "rights", bytes, &e),
+        0);
+    return file == CLOSED ? way_back_read_closed(&d, &top, &rights, &e)
+                          : way_back_read_rights(&d, &top, &rights, &e);
+}
+
+TEST(saved_rights_that_are_cut_short_or_of_another_format_are_damaged, .times = 2)
+{
+    enum saved_file file = _i;
+    SCOPED(buf) bytes = {0};
+
+    state_file_add_number(&bytes, 1); /* the format */
+
+    size_t empty_bytes = bytes.len;
+
+    add_private_file(&bytes, SPAN("gone"));
+    for (size_t count = 0; count <= bytes.len; count++)
+        ck_assert_int_eq(read_saved(file, span_make(bytes.ptr, count)),
+                         count == empty_bytes || count == bytes.len ? 0 : ERR_MALFORMED);
+    bytes.ptr[0] = 2;
+    ck_assert_int_eq(read_saved(file, buf_as_span(&bytes)), ERR_MALFORMED);
+    /* Saving must not replace the only record of a removed private file. */
+    ck_assert_int_eq(save(file), file == CLOSED ? ERR_MALFORMED : 0);
+}
