@@ -179,13 +179,12 @@ static int sync_stage(const struct destination *d, bool *can_exchange, struct er
 
         int dir = file_tree_open(w.dir, w.name);
 
-        if (dir < 0) {
+        if (dir < 0 && errno == EACCES)
             *can_exchange = false;
-            continue;
-        }
-        if (!file_tree_sync(dir))
+        else if (dir < 0 || !file_tree_sync(dir))
             errnum = errno;
-        close(dir);
+        if (dir >= 0)
+            close(dir);
     }
     if (file_walk_end(&w, 0, NULL) != 0)
         *can_exchange = false;
