@@ -155,8 +155,10 @@ static void warn_not_written(const struct destination *d, const char *path, cons
     struct err e;
 
     content_refuse(path[0] != '\0' ? span_of(path) : buf_as_span(&d->name), reason, &e);
-    fprintf(stderr, "Warning: %s: going back cannot restore an edit by hand: %s\n", d->path.ptr,
-            e.text);
+    fprintf(stderr,
+            "Warning: %s: an edited file is not restored, so look for its copy with `copse kept`: "
+            "%s\n",
+            d->path.ptr, e.text);
 }
 
 /* Returns whether the edit is in place. What has taken its place meanwhile stays. */
