@@ -152,13 +152,13 @@ static int stage_edit(const struct destination *d, const struct saved_edit *edit
 
 static void warn_not_written(const struct destination *d, const char *path, const char *reason)
 {
+    SCOPED(buf) command = {0};
     struct err e;
 
     content_refuse(path[0] != '\0' ? span_of(path) : buf_as_span(&d->name), reason, &e);
-    fprintf(stderr,
-            "Warning: %s: an edited file is not restored, so look for its copy with `copse kept`: "
-            "%s\n",
-            d->path.ptr, e.text);
+    destination_add_kept_command(&command, d);
+    fprintf(stderr, "Warning: %s: an edit is not restored: %s. To list the copies, run: %s\n",
+            d->path.ptr, e.text, buf_cstr(&command));
 }
 
 /* Returns whether the edit is in place. What has taken its place meanwhile stays. */

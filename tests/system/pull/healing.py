@@ -140,10 +140,10 @@ def test_going_back_says_that_it_cannot_read_the_saved_modes():
         m.store({"conf": "good"})
         m.pull(*service)
         m.store({"conf": "bad"})
-        assert "does not restore modes" not in m.pull(*service, status=6).stderr
+        assert "may not restore modes" not in m.pull(*service, status=6).stderr
         m.store({"conf": "bad again"})
         text = m.pull(*service, "--reload", "echo junk >.dest.copse/rights", status=6).stderr
-        assert WENT_BACK in text and "rights is damaged; going back does not restore modes" in text
+        assert WENT_BACK in text and "rights is damaged; going back may not restore modes" in text
         assert content(m.dest) == {"conf": b"good"}
 
 
