@@ -9,10 +9,9 @@ import urllib.parse
 
 from lib.harness import wait_for
 from lib.member import Member, NamedEtcd
-from lib.released_program import NEWEST, released_program
 from system.ui.browser import CTRL
 from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, says, settle, show_values, undo
-from system.upgrade.helpers.mixed_versions import member_at_level_5, upgrade
+from system.upgrade.helpers.mixed_versions import cluster_at_level_5, wait_for_level_6
 
 COLUMN = "[...document.querySelectorAll('.values td:nth-child(%d)')].map(e => e.textContent)"
 
@@ -198,9 +197,11 @@ def test_too_many_keys_are_left_to_the_command():
 
 
 def test_a_key_of_feature_level_5_has_no_facts():
-    with member_at_level_5(released_program(NEWEST)) as server:
+    with cluster_at_level_5() as cluster:
+        server = cluster.all[0]
         indexes = [put(server, "/app/" + name, "1")["modifiedIndex"] for name in "ab"]
-        upgrade(server)
+        cluster.start(cluster.all[2])
+        wait_for_level_6(cluster)
         with Tab(server, "#/app") as page:
             page.click("button.sort")
             has_names(page, "b", "a")

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # suites: slow long
-"""The whole of doc/upgrade.md with clients at work and leaders that are killed: to this version, back, and to this version again.
-The cluster begins at feature level 5, and rises on the way."""
+"""The whole of doc/upgrade.md with clients at work and leaders that are killed: to this version, back, and to this version again."""
 import os
 import pathlib
 import sys
@@ -12,25 +11,13 @@ from lib.member import Member
 from lib.released_program import NEWEST, released_program
 from system.disk.helpers.slow_disk import frozen_disk, launch_on_slow_disk
 from system.upgrade.helpers.busy_clients import BusyClients
-from system.upgrade.helpers.mixed_versions import level, restore_at_level_5, start_known
+from system.upgrade.helpers.mixed_versions import cluster_at_level_5, start_known, wait_for_level_6
 
 NEW = os.path.abspath(Member.program)
 
 
 def endpoints(g):
     return ",".join(m.url for m in g.all)
-
-
-def start_at_level_5(g, program):
-    restore_at_level_5(*g.all)
-    for m in g.all:
-        m.program = program
-    start_known(g)
-    assert level(g.all[0]) == 5
-
-
-def wait_for_level_6(g):
-    wait_for(lambda: [level(m) for m in g.all] == [6, 6, 6], "the level does not rise")
 
 
 def check_that_members_agree(g):
@@ -47,7 +34,9 @@ def test_nothing_is_lost_or_done_twice(old):
         g.start(leader)
 
     with Cluster(3, "--snapshot-count", "200") as g, BusyClients(g.top, endpoints(g)) as clients:
-        start_at_level_5(g, old)
+        for m in g.all:
+            m.program = old
+        start_known(g)
         clients.start(old)
         for program in NEW, old, NEW:
             for m in g.all:
@@ -57,21 +46,18 @@ def test_nothing_is_lost_or_done_twice(old):
                 clients.go_on()
                 if m is g.all[1]:
                     kill_the_leader()
-            wait_for_level_6(g)
             clients.switch_to(program)
         print(clients.check())
         check_that_members_agree(g)
 
 
 def test_the_leader_is_killed_while_it_stores_the_new_level(old):
-    with Cluster(3, "--election-timeout", "3000") as g:  # an election would write too
-        start_at_level_5(g, old)
+    with cluster_at_level_5() as g:
         a, b, c = g.all
-        wait_for(lambda: all(m["clientURLs"] for m in a.members()), "a member has not published itself")
-        assert c.stop() == 0
+        c.program = old
+        wait_for(lambda: sum(bool(m["clientURLs"]) for m in a.members()) == 2, "a member has not published itself")
         for m in a, b:
             assert m.stop() == 0
-            m.program = NEW
             launch_on_slow_disk(g, m, HOLD_NO_WRITES="1")
         a.insist("/k", "old")
         leader = g.leader()

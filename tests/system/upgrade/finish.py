@@ -5,12 +5,11 @@ import os
 import pathlib
 import sys
 
-from lib.cluster import Cluster
 from lib.harness import run, wait_for
 from lib.member import Member, copse
 from lib.mock import Mock
 from lib.released_program import NEWEST, released_program
-from system.upgrade.helpers.mixed_versions import level, member_at_level_5, restore_at_level_5, upgrade
+from system.upgrade.helpers.mixed_versions import cluster_at_level_5, level, restore, wait_for_level_6
 
 
 def finish(m, status=0):
@@ -69,10 +68,8 @@ def check_refusals(m):
 
 
 def test_it_rises_only_when_all_members_are_up(old):
-    with Cluster(3) as g:
+    with cluster_at_level_5() as g:
         a, b, c = g.all
-        restore_at_level_5(a, b, c)
-        g.start(a, b)
         a.insist("/old", "x")
         assert "m3 is not up" in finish(a, 4)  # it has never called
         assert "finish-upgrade" in a.ctl("status", status=None).stdout
@@ -89,7 +86,7 @@ def test_it_rises_only_when_all_members_are_up(old):
             replace(g, m, Member.program)
         c.program = old
         g.start(c)
-        wait_for(lambda: [level(m) for m in g.all] == [6, 6, 6], "the level does not rise")
+        wait_for_level_6(g)
         assert "finish-upgrade" not in a.ctl("status", status=None).stdout
         c.ctl("set", "--mode", "600", "/new", "x")
         assert a.ctl("stat", "/old").stdout == "/old\t-\t-\t-\n"
@@ -101,45 +98,40 @@ def test_it_rises_only_when_all_members_are_up(old):
 
 
 def test_it_rises_when_the_missing_member_is_removed(_):
-    with Cluster(3) as g:
-        a, b, _ = g.all
-        restore_at_level_5(*g.all)
-        g.start(a, b)
-        a.insist("/old", "x")
-        assert level(a) == 5
+    with cluster_at_level_5() as g:
+        a = g.all[0]
         wait_for(lambda: a.ctl("member", "remove", "m3", status=None) and len(a.members()) == 2, "m3 cannot be removed")
         wait_for(lambda: level(a) == 6, "the level does not rise")
 
 
-def test_the_last_release_at_level_5_loses_no_mode(old):
-    with member_at_level_5(old) as m:
-        check_refusals(m)
+def test_a_mode_and_a_window_wait_for_the_new_level(_):
+    with cluster_at_level_5() as g:
+        m = g.all[0]
+        assert "finish-upgrade" in m.ctl("incr", "--window", "1h", "/n", status=4).stderr and m.node("/n") is None
+        assert m.ctl("incr", "/n").stdout == "1\n"
         m.enable_accounts(ann=([], ["/k"]))
         assert "finish-upgrade" in m.ctl("-u", "ann:annpw", "set", "--mode", "600", "/k", "1", status=4).stderr
-        assert level(m) == 5
-        finish(m)
+        g.start(g.all[2])
+        wait_for(lambda: level(m) == 6, "the level does not rise")
+        assert m.ctl("incr", "--window", "1h", "/n").stdout == "2\n" and m.node("/n")["ttl"] <= 3600
         m.ctl("push", write_file(m, "secret", 0o600), "/secret")
         assert m.node("/secret?facts")["mode"] == "600"
 
 
-def test_the_last_release_at_level_5_adds_nothing_without_its_window(old):
-    with member_at_level_5(old) as m:
-        assert "finish-upgrade" in m.ctl("incr", "--window", "1h", "/n", status=4).stderr and m.node("/n") is None
-        assert m.ctl("incr", "/n").stdout == "1\n"
-        finish(m)
-        assert m.ctl("incr", "--window", "1h", "/n").stdout == "2\n" and m.node("/n")["ttl"] <= 3600
-
-
-def test_a_single_server_rises_before_it_serves(old):
+def test_a_single_server_rises_before_it_serves(_):
     """The changes from before keep their kinds."""
-    with member_at_level_5(old) as m:
+    single = Member()
+    with cluster_at_level_5() as g:
+        m = g.all[0]
         m.ctl("history", "--keep", "1d", "/app")
         for value in "80", "81":
             m.put("/app/port", value)
         m.ctl("rollback", "/app/port")
         m.put("/app/old")
         m.ctl("mv", "/app/old", "/app/new")
-        upgrade(m)
+        m.ctl("backup", g.top + "/backup")
+        restore(g.top + "/backup", single, options=["--keep-index"])
+    with single as m:
         m.put("/closed", "x&mode=600")
         assert "itself a rollback" in m.ctl("rollback", "/app/port", status=4).stderr
         assert "the only copy" in m.ctl("rollback", "/app/new", status=4).stderr

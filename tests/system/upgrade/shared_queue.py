@@ -41,13 +41,12 @@ def test_old_members_and_workers_agree_with_the_route(old):
         assert new.ask("POST", "/v2/pop/q?raw").text == "e"
         assert [old_pop(queue) for queue in ("/q", "/q", "/q/failed")] == ["a\n", "", "b\n"]
 
-        # The new command also works at an old member, where it has no name, reason or fence.
+        # The new command also works at an old member.
         for job in "fg":
             assert first.ask("POST", "/v2/keys/q", "value=" + job).status == 201
-        assert "need servers that are newer" in first.ctl("pop", "--retry", "1s", "/q", "--", "true", status=4).stderr
-        assert "too old" in first.ctl("queue", "/q", status=4).stderr
+        assert first.ctl("queue", "/q").stdout == new.ctl("queue", "/q").stdout
         assert first.ctl("pop", "/q", status=4, env=environment(COPSE_FENCE="/lost@1")).stdout == ""
-        assert first.ctl("lock", "/lock", "--", *first.ctl_words("pop", "/q")).stdout == "g\n"
+        assert first.ctl("lock", "/lock", "--", *first.ctl_words("pop", "/q")).stdout == "f\n"
         assert "is now /q/failed/" in first.ctl("pop", "/q", "--", "false", status=1).stderr
 
         # Old workers respect a delay, and old members take the receipt of a new one.

@@ -106,7 +106,7 @@ class CurlWorker(Loop):
         everyones.append(job["node"]["value"])
         count = len(everyones)
         wait_for(lambda: self.request(job["receipt"], "-X", "DELETE")[0] in (204, 404, 412), "no member takes the receipt")
-        # A take that waits in the server is faster than the pop of 3.1.0, which would never get a job.
+        # A take that waits in the server could get every job, and leave none to pop.
         wait_for(lambda: self.stops or len(everyones) > count + 1, "pop takes no job")
 
 
