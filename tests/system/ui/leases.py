@@ -165,16 +165,14 @@ def test_a_download_leaves_held_keys_out():
         put(server, "/app/port", "80")
         hold(server, "/app/locks/deploy", "%FF")
         bind(server, "/app/bound", "/app/locks/deploy")
-        put(server, "/app/job", "claimed")
-        hold(server, "/app/_copse-claim-job")
         with Tab(server, "#/app") as page:
             path = pathlib.Path(server.dir, "downloads", "app.json")
             page.browser.command("Browser.setDownloadBehavior", behavior="allow", downloadPath=str(path.parent))
             page.click("button.download")
-            says(page, "dialog", "Downloaded app.json, without 3 keys with a lease: /app/_copse-claim-job, /app/bound, /app/locks/deploy")
+            says(page, "dialog", "Downloaded app.json, without 2 keys with a lease: /app/bound, /app/locks/deploy")
             wait_for(lambda: path.exists() and path.stat().st_size, "the download")
         other.ctl("import", str(path))
-        assert {key: node.get("value") for key, node in nodes_of(other, "/app").items()} == {"": None, "/job": "claimed", "/locks": None, "/port": "80"}
+        assert {key: node.get("value") for key, node in nodes_of(other, "/app").items()} == {"": None, "/locks": None, "/port": "80"}
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@
 """queues.py [TEST...] - the web page shows a queue and its jobs without their hidden keys, and says when a job would stop or run again."""
 import sys
 
-from lib.member import Member, NamedEtcd
+from lib.member import Member
 from system.pop.helpers import queues
 from system.ui.helpers.jobs import add_job, curl_worker_of, worker_of
 from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, put, retype, says, settle
@@ -110,24 +110,6 @@ def test_a_directory_named_failed_is_no_queue_and_is_asked_once():
             assert refresh() == refresh() and "Queue" not in page.text()
             queues.add(server, "a", queue="/builds")
             says(page, ".queue", "Queue: 1 waiting")
-
-
-def test_a_member_that_cannot_tell_of_jobs_says_what_to_do():
-    """During an upgrade, the proxy can turn to a member of 3.1.0 under an open page. The name etcd makes no such difference."""
-    as_old_member = """window.newFetch = fetch;
-        fetch = (address, options) => address.includes('/v2/pop/') ? Promise.resolve(new Response('Method Not Allowed', {status: 405}))
-            : newFetch(address, options)"""
-    with NamedEtcd() as server:
-        job = add_job(server)
-        with Tab(server, "#" + job) as page:
-            says(page, "#panel", "This job waits for a worker.")
-            page.run(as_old_member)
-            page.activate("button.danger")
-            page.activate("dialog button.danger")
-            assert "Reload the page" in settle(page) and server.get(job) == "a"
-            page.run("fetch = newFetch")
-            page.activate("dialog button.danger")
-            assert settle(page) is None and server.node(job) is None
 
 
 def test_claims_are_neither_counted_nor_listed():

@@ -9,7 +9,6 @@ const SEARCHED_KEYS_MAX = 20000; // of a directory that is searched for queues
 const NAME_DIGITS = 20;
 const RANDOM_SUFFIX = /, [0-9a-f]{16}$/; // that copse pop adds to its name
 const NOT_A_DIRECTORY = 104; // an error code of the API
-const METHOD_NOT_ALLOWED = 405; // from a member of 3.1.0, to which a proxy can turn during an upgrade
 
 const known = new Map(); // by key: the `job`, which is missing if there is none, and the `revision` of the tree at which it was read
 
@@ -23,7 +22,6 @@ export const isFailedQueue = queue => queue.endsWith(`/${FAILED}`) && parentOf(q
 export async function readQueue(queue, limit, after) {
 	const query = new URLSearchParams({list: true, limit: Math.min(limit, LISTED_MAX), ...after && {after: after.slice(-NAME_DIGITS)}});
 	const said = await json(`${address(queue, 'pop')}?${query}`, {quiet: true}).catch(error => {
-		if (error.status === METHOD_NOT_ALLOWED) throw new Error('The member that responds now is too old to tell of jobs. Reload the page.');
 		if (error.code !== NOT_A_DIRECTORY) throw error;
 		return {waiting: 0, running: 0, delayed: 0, failed: 0, jobs: []};
 	});

@@ -4,7 +4,7 @@
 import {count, el, json, readValue, refreshedSection} from './base.js';
 import {isRunning, knownJob, readRunningJobs} from './jobs.js';
 import {masked} from './masks.js';
-import {isJobKey, isWithin, revision} from './tree.js';
+import {isWithin, revision} from './tree.js';
 
 const HOLDERS_SHOWN = 5;
 const HOLDER_LENGTH = 200;
@@ -52,8 +52,7 @@ export const leaseSection = key => refreshedSection('lease', async () => {
 }, data => data && hasLease(key) && [el('p.ttl', ...drawHolder(key, data.holder, key),
 	data.lease === key ? 'Changing or deleting it ends the lease, which can stop that program.' : 'It is deleted when the lease ends.')]);
 
-/* The claim of a worker of 3.1.0 is a lease, but its job is named instead. */
-const leasedAmong = paths => [...known.keys()].filter(key => !isJobKey(key) && paths.some(path => isWithin(key, path)));
+const leasedAmong = paths => [...known.keys()].filter(key => paths.some(path => isWithin(key, path)));
 
 /* Reads the leases again, and returns the running jobs that PATHS touch. */
 const readHeld = async paths => (await Promise.all([readRunningJobs(paths), readLeasedKeys('/')]))[0];
