@@ -11,6 +11,7 @@ from system.push.helpers.work_tree import commit, git, write
 from system.templates.helpers.repository import main
 
 UNDECLARED = "the file is private, but the key is open and no mode is declared: "
+UNDECLARED_NEW = "the file is private, but no mode is declared: "
 
 
 def save(r, files, top="src"):
@@ -202,13 +203,13 @@ def test_a_new_key_needs_a_line_if_git_the_umask_or_a_directory_has_closed_its_f
     odd = "#odd #[1]\n\x7f "
     save(r, {"a": 0o644, odd: 0o600, " d/x\ty": 0o600})
     commit(r.home / "src", {})
-    text = refused(r, UNDECLARED, "--git", "src", "@")
-    assert advised_lines(refused(r, UNDECLARED, "src", "@", mask=0o077)) == advised_lines(text)
+    text = refused(r, UNDECLARED_NEW, "--git", "src", "@")
+    assert advised_lines(refused(r, UNDECLARED_NEW, "src", "@", mask=0o077)) == advised_lines(text)
     assert "odd ?" in advised_lines(text) and "\x7f" not in text, "a blank in the middle stays"
     save(r, {"vpn/conf": 0o644})
     (r.home / "src").chmod(0o700)  # as mktemp -d makes it
     (r.home / "src/vpn").chmod(0o750)
-    assert advised_lines(refused(r, UNDECLARED, "src", "@", mask=0o027)) == "vpn/conf 640\n"
+    assert advised_lines(refused(r, UNDECLARED_NEW, "src", "@", mask=0o027)) == "vpn/conf 640\n"
     commit(r.home / "src", {".copsemodes": advised_lines(text) + "vpn/conf 640\n"})
     assert said(r, "--git", "src", "@") == ""
     assert modes(r) == {"a": "644", odd: "600", " d/x\ty": "600", "vpn/conf": "640"}
@@ -223,7 +224,7 @@ def test_the_directories_above_the_target_of_a_linked_source_do_not_count(r):
         (r.home / "src/live" / name).symlink_to("../archive/%s1.pem" % name)
         assert said(r, "src/live/" + name, "@/" + name) == ""
     assert modes(r) == {"cert": "644", "key": "600"}
-    refused(r, UNDECLARED + "@/all/cert;", "--follow-links", "src/live", "@/all")
+    refused(r, UNDECLARED_NEW + "@/all/cert;", "--follow-links", "src/live", "@/all")
 
 
 def test_a_file_below_a_directory_that_the_user_may_not_enter(r):
