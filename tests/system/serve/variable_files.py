@@ -4,6 +4,7 @@
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -88,6 +89,26 @@ def test_a_value_may_have_several_lines():
         assert "line %d of" % (2 + value.count(b"\n")) in check(b"OPTIONS=%s\nexport X=1\n" % value), value
     assert "line 2 of" in check(b"OPTIONS='open\nVALUE=a\n", VALUE="")
     assert not check(b"OPTIONS='open\n\n")
+
+
+def test_an_open_quote_swallows_no_setting():
+    for text, line in ((b'VALUE="a\nOPTIONS="--ttl 5"\n', 3), (b"VALUE='a\r\n\r\nOPTIONS=''\r\n", 4), (b'VALUE="a\nOPTIONS=--check "b"\n', 3),
+                       (b'VALUE="a\nOPTIONS=--shared\n# not "this"\n', 3), (b'VALUE="a\n# a comment\nOPTIONS="b\nc"\n', 4)):
+        error = check(b"KEY=/a\n" + text)
+        assert "line %d of 0.conf" % line in error and "begins on line 2." in error, text
+    for value in b'"a\nB=c"', b'"YWJj\nYWI=" \r', b"'a\nB=\"c\" d'", b'"a\nB=\\"c\\""', b'"a\nb"c':
+        assert not check(b"VALUE=%s\nOPTIONS='a'b\n" % value), value
+
+
+def test_a_missing_tool_fails_the_check():
+    tools = "awk", "cut", "grep", "head", "sed", "tr"
+    for missing in *tools, None:
+        with tempfile.TemporaryDirectory() as path:
+            for tool in set(tools) - {missing}:
+                os.symlink(shutil.which(tool), os.path.join(path, tool))
+            error = check(b"KEY=/a\n", PATH=path)
+            assert "Install %s." % missing in error if missing else not error
+            assert not check(None, PATH=path)
 
 
 def test_each_file_counts():
