@@ -19,7 +19,9 @@ address release-address:
 	+@$(run) 'address and undefined-behaviour sanitizers' '$(BUILD)/asan' '$(TALLY)' SUITE=$@
 thread release-thread:
 	+@$(THREAD_WRAPPER) $(run) 'thread sanitizer' '$(BUILD)/tsan' '$(TALLY)' SUITE=$@
+compatibility:
+	+@if $(MAKE) -s -C '$(BUILD)' 'CFLAGS=$(TEST_CFLAGS)' compatibility >&2; then echo '1 0 0'; else echo '0 1 0 make compatibility'; fi >>'$(TALLY)'
 lint:
 	+@if $(MAKE) -s -C '$(BUILD)' lint >&2; then echo '1 0 0'; else echo '0 1 0 make lint'; fi >>'$(TALLY)'
 
-.PHONY: quick slow release address release-address thread release-thread lint
+.PHONY: quick slow release address release-address thread release-thread compatibility lint
