@@ -26,6 +26,7 @@ def test_the_member_that_remembers_answers():
     with Cluster(3, "--snapshot-count", "30") as cluster:
         cluster.start()
         witness, *forgetful = cluster.all
+        witness.put("/old", "kept")
         good = [witness.put(key, "good") for key in KEYS][-1]
         for key in KEYS:
             bad = witness.put(key, "bad")
@@ -49,6 +50,21 @@ def test_the_member_that_remembers_answers():
                 proxy.knows(cluster.all)
                 check(proxy.url)
                 assert proxy.ask("POST", "/v2/history" + next(keys)).status == 200
+
+        # The check of an index asks one member, so a silent one cannot delay a read that this one can answer.
+        now = witness.put("/filler", "x")
+        for m in cluster.all:
+            m.ask("GET", "/v2/keys/filler?quorum=true")
+        done = witness.ctl("--debug", "--endpoints", ",".join(m.url for m in forgetful), "--no-sync", "get", "--at", str(now), "/old")
+        assert done.stdout == "kept\n" and done.stderr.count("/v2/history") == 1
+
+        def proxy_asks_only_a_forgetful_member():
+            with Proxy(of=cluster.all) as proxy:
+                proxy.knows(cluster.all)
+                path = "/v2/history/old"
+                assert "X-Copse-Forgotten" not in proxy.ask("GET", path).headers
+                return "X-Copse-Forgotten" in proxy.ask("GET", path, headers={"X-Copse-One-Member": "true"}).headers
+        wait_for(proxy_asks_only_a_forgetful_member, "the proxy asks further members")
 
         # A dead member does not hide the reason for the refusal.
         with Proxy(of=cluster.all) as proxy:
