@@ -203,3 +203,25 @@ TEST(a_node_in_pieces_is_limited_in_size)
     listing_add_piece(&listing, SPAN("x"));
     ck_assert(listing_read(&listing) == NULL && listing.place == LISTING_FAILED);
 }
+
+TEST(a_value_of_json_is_not_read_again_at_each_brace)
+{
+    SCOPED(listing) listing = {0};
+    size_t attempts = 0;
+
+    listing_add_piece(&listing, SPAN("{\"node\":{\"key\":\"/k\",\"value\":\""));
+    for (size_t i = 0; i < 1000; i++) {
+        size_t before = listing.tried_bytes;
+
+        ck_assert(listing_read(&listing) == NULL);
+        attempts += listing.tried_bytes != before;
+        listing_add_piece(&listing, SPAN("{\\\"a\\\\\\\":\\\"}"));
+    }
+    ck_assert_uint_lt(attempts, 16);
+    ck_assert(listing_read(&listing) == NULL);
+    listing_add_piece(&listing, SPAN("\\"));
+    ck_assert(listing_read(&listing) == NULL);
+    listing_add_piece(&listing, SPAN("\\\"}}"));
+    ck_assert(listing_read(&listing) != NULL);
+    ck_assert(listing_read(&listing) == NULL && listing.place == LISTING_COMPLETE);
+}
