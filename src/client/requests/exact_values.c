@@ -14,7 +14,8 @@ static int read_key(struct session *s, const struct key_node *node, struct key_q
                     uint64_t index, struct http_reply *reply, struct fail *f)
 {
     struct time_limit limit = s->client.limit;
-    struct key_request r = {.base.limit = &limit, .key = node->key.ptr, .query = query};
+    struct key_request r = {
+        .base.limit = &limit, .key = node->key.ptr, .key_bytes = node->key.len, .query = query};
     SCOPED(buf) at = {0};
 
     if (!opts_get(s->global, "total-timeout")->set) /* only the default starts again for each */

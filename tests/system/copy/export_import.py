@@ -94,6 +94,14 @@ def test_random_trees():
                 assert (again["written"], again["refreshed"], again["deleted"]) == (0, 0, 0), again
 
 
+def test_a_directory_with_a_nul_in_its_name_is_compared():
+    text = "".join(json.dumps({"key": "/a\0b/" + name, "value": "1"}) + "\n" for name in "xy")
+    with Member() as m:
+        put(m, "/a", value="other")
+        assert client(m, "import", text=text)[0].startswith("2 written")
+        assert client(m, "import", text=text)[0].startswith("0 written")
+
+
 def test_hidden_directories_are_named():
     with Member() as a, Member() as b:
         put(a, "/app/_secret/x", value="1")
