@@ -29,9 +29,13 @@ def test_commands_that_do_not_exist(shell, m):
         said = m.ctl(guess, key, status=3).stderr
         assert "did you mean" not in said
         command = "echo elected" if key == "/leader" else "printenv port"
-        return [shell.types(line).stdout for line in hints(m, said, KEY=key, DIR="/app", TIME="9000", COMMAND=command)]
+        return [shell.types(line).stdout for line in hints(m, said, KEY=key, DIR="/app", TIME="9000", COMMAND=command,
+                                                           FILE=m.dir + "/saved")]
     m.ctl("set", "/app/port", "80")
     assert pasted("env") == ["port=80\n", "80\n"]
+    assert pasted("exec") == ["80\n"]
+    saved = pathlib.Path(m.dir, "saved")
+    assert pasted("snapshot") and saved.stat().st_size > 0
     assert pasted("refresh") and re.fullmatch(r'/app/port\t\d{4}\t"80"\n', *pasted("ttl"))
     m.ctl("set", "/app/port", "80")
     assert pasted("expire") and re.fullmatch(r'/app/port\t\d{4}\t"80"\n', *pasted("ttl"))
@@ -50,6 +54,8 @@ def test_options_and_files_that_belong_to_another_command(shell, m):
         assert re.findall(r"(?m)^/other/\w", pasted("ls", *words, DIR="/other")) == ["/other/a", "/other/b"]
     for words in ["--refresh", "--ttl", "9", "/other/a"], ["/other/a", "v", "--refresh"]:
         assert pasted("set", *words, TIME="9000", KEY="/other/a") == "2\n" and m.node("/other/a")["ttl"] > 9
+    for name, words in ("c", ["--if-absent", "/other/c", "v"]), ("d", ["/other/d", "v", "--nx"]):
+        assert pasted("set", *words, KEY="/other/" + name, VALUE="new") == "new\n"
     for kind, text in ("yaml", "port: 80"), ("json", '{"port": 80}'), ("env", "port=80"):
         file = pathlib.Path(m.dir, "app." + kind)
         file.write_text(text, encoding="ascii")
@@ -62,7 +68,7 @@ def test_commands_of_redis(shell, m):
         assert "did you mean" not in said
         return [shell.types(line).stdout for line in hints(m, said, KEY="/redis/k", VALUE="5", DIR="/redis/jobs", JOB="job")]
     assert pasted("setnx") == ["5\n"] and pasted("decr") == ["4\n"] and pasted("mget") == ["4\n4\n"]
-    for guess in "rpush", "lpop":
+    for guess in "rpush", "lpop", "enqueue":
         assert pasted(guess) == ["job\n", "job\n"]
 
 
@@ -93,9 +99,9 @@ def test_only_a_copy_onto_a_tree_names_replace(_, m):
 
 
 def test_etcdctl_keeps_its_suggestions(*_):
-    for guess in "env", "refresh", "ttl":
+    for guess in "env", "refresh", "ttl", "snapshot":
         assert copse("etcdctl", guess) == (3, "No help topic for '%s'\n" % guess)
-    for guess, similar in ("expire", "export"), ("leader", "render"), ("unlock", "lock"):
+    for guess, similar in ("expire", "export"), ("leader", "render"), ("unlock", "lock"), ("enqueue", "queue"):
         assert copse("etcdctl", guess) == (3, "No help topic for '%s'; did you mean %s?\n" % (guess, similar))
 
 
