@@ -43,7 +43,7 @@ static const struct node *next_child(struct level *l)
 
     do
         n = read_next(&l->cursor);
-    while (n != NULL && node_belongs_to_job(n));
+    while (n != NULL && node_is_own_in(l->dir, n));
     return n;
 }
 
@@ -97,17 +97,18 @@ static const struct node *item_at(const struct node *dir, uint64_t position)
 /* Names are unique, so n + 1 numbers that are all at most n are those from 0 to n. */
 static bool is_list(const struct node *dir)
 {
-    uint64_t count = node_child_count(dir), position;
-    struct read_cursor c;
+    struct level l = {.dir = dir};
+    uint64_t count = 0, highest = 0, position;
 
-    read_children(&c, dir);
-    for (const struct node *n; (n = read_next(&c)) != NULL;) {
+    read_children(&l.cursor, dir);
+    for (const struct node *n; (n = next_child(&l)) != NULL; count++) {
         struct span name = node_name(n);
 
-        if (!num_u64(name, &position) || position >= count || (name.len > 1 && name.ptr[0] == '0'))
+        if (!num_u64(name, &position) || (name.len > 1 && name.ptr[0] == '0'))
             return false;
+        highest = num_max(highest, position);
     }
-    return count > 0;
+    return highest < count;
 }
 
 static void continue_value(struct render_object *o, struct buf *b)

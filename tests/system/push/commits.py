@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # suites: address release
 """push --git records its commit, and refuses a checkout that would take newer commits back."""
+import json
 import re
 import shutil
 import socket
@@ -211,6 +212,27 @@ def test_a_push_reads_only_the_records_that_concern_it(m):
     with Mock(lambda request: bodies.append(forward(m, request))) as relay:
         refused(m, "--endpoints", relay.url, "old", "/pr/1")
     assert not any(b"unrelated" in body for body in bodies)
+
+
+def test_the_record_is_no_data(m):
+    two_commits(m)
+    before = m.put("/other/_copse-commits/k", "data")
+    push(m, "repo", "/cfg")
+    m.put("/other/_copse-slots")
+    printed = json.loads(m.ctl("pull", "--format", "json", "/", "-").stdout)
+    assert printed == {"cfg": {"db": {"a": "1"}, "web": {"a": "2"}}, "other": {"_copse-commits": {"k": "data"}}}
+    assert json.loads(m.ask("GET", "/v2/keys/?raw&recursive=true").body) == printed
+    assert json.loads(m.ask("GET", "/v2/keys/?depth=0&counts").body)["node"]["count"] == 3
+    assert "_pushes" not in m.ctl("diff", "/cfg", "/", status=1).stdout
+    assert "_pushes" in json.loads(m.ask("GET", "/v2/keys/_copse-commits?raw&recursive=true").body)["cfg"]
+    assert "_pushes" in m.ctl("ls", "-r", "-a", "/").stdout
+    m.ctl("rm", "/other/_copse-commits/k")
+    for _ in range(2):
+        assert "_copse-commits" not in m.ctl("rollback", "--to", str(before), "/").stderr
+    assert (m.get("/cfg/web/a"), m.get("/other/_copse-commits/k"), len(record(m, "/cfg"))) == (None, "data", 1)
+    m.ctl("rm", "-r", "/other")
+    m.put("/0", "only")
+    assert json.loads(m.ask("GET", "/v2/keys/?raw&recursive=true").body) == ["only"]
 
 
 def test_a_record_is_short_and_may_be_damaged(m):
