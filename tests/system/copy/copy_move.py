@@ -383,6 +383,16 @@ def test_replace_deletes_the_whole_target_if_one_step_cannot_name_its_keys():
             assert tree(m, target) == tree(m, "/a")
 
 
+def test_diff_does_not_take_a_local_path_for_its_key():
+    with Member() as m:
+        m.ctl("mset", "/site/a", "1", "/copy/a", "1")
+        os.mkdir(os.path.join(m.dir, "site"))
+        for first in "site", "./site/":
+            assert "push --dry-run --diff" in m.ctl("diff", first, "/site", cwd=m.dir, status=2).stderr
+        for words in ("site", "/copy"), ("copy", "/copy"):
+            assert m.ctl("diff", *words, cwd=m.dir).stdout == ""
+
+
 def test_diff_has_the_statuses_of_diff():
     with Member() as m:
         m.ctl("mset", "/a/same", "1", "/a/_port", "80", "/b/same", "1", "/b/_port", "81", "/x", "\udcfe", "/y", "\udcff")
