@@ -175,5 +175,27 @@ def test_a_download_leaves_held_keys_out():
         assert {key: node.get("value") for key, node in nodes_of(other, "/app").items()} == {"": None, "/locks": None, "/port": "80"}
 
 
+def test_import_with_delete_restores_a_download_and_keeps_held_keys():
+    with Member() as server:
+        put(server, "/app/port", "80")
+        hold(server, "/app/lock")
+        with Tab(server) as page:
+            page.browser.command("Browser.setDownloadBehavior", behavior="allow", downloadPath=server.dir)
+            for top, name, kept in ("/app", "app.json", ["outside"]), ("/", "keys.json", []):
+                go(page, top)
+                says(page, ".heading h1", "Keys" if top == "/" else top)
+                page.click("button.download")
+                page.activate("dialog .cancel")
+                path = pathlib.Path(server.dir, name)
+                wait_for(lambda path=path: path.exists() and path.stat().st_size, "the download")
+                for key in "/app/port", "/app/later", "/outside":
+                    put(server, key, "wrong")
+                server.ctl("import", "--delete", str(path))
+                assert sorted(nodes_of(server)) == ["", "app", "app/lock", "app/port", *kept] and server.get("/app/port") == "80"
+                server.ctl("rm", "-f", "/outside")
+        path.write_text(server.ask("GET", "/v2/keys/app?recursive=true").body.decode(), "utf-8")  # it may be one page of many
+        assert "may be cut off or filtered" in server.ctl("import", "--delete", str(path), status=1).stderr
+
+
 if __name__ == "__main__":
     sys.exit(main())
