@@ -8,6 +8,7 @@ extern const struct api_route history_routes[];
 extern const struct api_route keys_routes[];
 extern const struct api_route members_routes[];
 extern const struct api_route operations_routes[];
+extern const struct api_route queue_routes[];
 extern const struct api_route status_routes[];
 extern const struct api_route trials_routes[];
 extern const struct api_route ui_routes[];

@@ -2,7 +2,7 @@
  * remembers, and a wrong jump would hide a job for ever. */
 #include "test.h"
 
-#include "api/keys/job_walk.h"
+#include "api/queue/job_walk.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
 #include "data/store/bulk.h"

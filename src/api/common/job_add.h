@@ -6,7 +6,7 @@
  * jobs under those names. */
 #pragma once
 
-#include "api/keys/job.h"
+#include "api/common/job.h"
 
 /* The append at this place of a list has a delay. */
 struct job_delay {

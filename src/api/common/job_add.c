@@ -1,4 +1,4 @@
-#include "api/keys/job_delay.h"
+#include "api/common/job_add.h"
 
 #include "api/common/reply.h"
 #include "base/num.h"

@@ -1,4 +1,4 @@
-#include "api/keys/job.h"
+#include "api/common/job.h"
 
 #include "api/common/reply.h"
 #include "base/clock.h"

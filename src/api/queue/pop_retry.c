@@ -3,8 +3,8 @@
  * That takes any number of transactions. The request's step has the index at which it began, and
  * the name of the last job that it has moved. Jobs that fail after that index stay, so the request
  * ends although workers fail the jobs again. */
-#include "api/keys/job_walk.h"
-#include "api/keys/pop.h"
+#include "api/queue/job_walk.h"
+#include "api/queue/pop.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
 #include "data/store/edit.h"

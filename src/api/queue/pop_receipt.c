@@ -4,7 +4,7 @@
  * that for as long as the job has no other claim and still has the note of the same take. */
 #include "api/common/fence.h"
 #include "api/common/reply.h"
-#include "api/keys/pop.h"
+#include "api/queue/pop.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
 #include "data/store/edit.h"

@@ -1,4 +1,4 @@
-#include "api/keys/job_walk.h"
+#include "api/queue/job_walk.h"
 
 #include "base/hash.h"
 #include "base/proto/queue_names.h"

@@ -3,9 +3,9 @@
  * The member chooses a job (job_choice.h), and removes or claims it. If that job has had its last
  * attempt, the request moves it to the failed ones instead, and chooses again. */
 #include "api/common/reply.h"
-#include "api/keys/job_choice.h"
-#include "api/keys/job_walk.h"
-#include "api/keys/pop.h"
+#include "api/queue/job_choice.h"
+#include "api/queue/job_walk.h"
+#include "api/queue/pop.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/num.h"

@@ -1,7 +1,7 @@
 /* pop_count: GET /v2/pop/QUEUE counts the jobs in each state, and lists them if it is asked to. */
 #include "api/common/reply.h"
-#include "api/keys/job_walk.h"
-#include "api/keys/pop.h"
+#include "api/queue/job_walk.h"
+#include "api/queue/pop.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
 #include "data/store/node.h"

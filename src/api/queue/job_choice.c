@@ -1,7 +1,7 @@
-#include "api/keys/job_choice.h"
+#include "api/queue/job_choice.h"
 
-#include "api/keys/job.h"
-#include "api/keys/job_walk.h"
+#include "api/common/job.h"
+#include "api/queue/job_walk.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/num.h"

@@ -1,7 +1,7 @@
 /* What the files of /v2/pop share. The caller has been admitted to the queue. */
 #pragma once
 
-#include "api/keys/job.h"
+#include "api/common/job.h"
 
 struct pop_request {
     struct span queue; /* its key */

@@ -1,10 +1,9 @@
 /* pop: reads and admits the requests of /v2/pop. */
-#include "api/keys/pop.h"
+#include "api/queue/pop.h"
 #include "api/common/admit.h"
 #include "api/common/fence.h"
 #include "api/common/form.h"
 #include "api/common/unused.h"
-#include "api/keys/keys.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
 #include "data/store/node.h"
@@ -189,7 +188,7 @@ struct span pop_value_in_the_way(const struct version *v, struct span queue)
     return code == V2_NOT_DIR || (code == V2_OK && !node_is_dir(n)) ? queue : SPAN("");
 }
 
-void pop_handle(const struct api_call *call, struct api_result *out)
+static void pop_handle(const struct api_call *call, struct api_result *out)
 {
     enum v2_method method = call->rq->method;
     struct pop_request p = {.queue = api_key_of(call->path)};
@@ -212,3 +211,10 @@ void pop_handle(const struct api_call *call, struct api_result *out)
         !api_refuse_loading(call, out))
         kind->handle(call, &p, out);
 }
+
+const struct api_route queue_routes[] = {
+    {"/v2/pop", pop_handle, ACCESS_BY_HANDLER,
+     ROUTE_GET | ROUTE_POST | ROUTE_PUT | ROUTE_DELETE | ROUTE_BELOW | ROUTE_NO_CACHE,
+     "GET,POST,PUT,DELETE"},
+    {0},
+};
