@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/proto/queue_names.h"
 #include "data/store/edit.h"
 #include "data/store/node.h"
 #include "data/store/read.h"
@@ -22,10 +21,10 @@ static const struct node *node_at(const struct version *v, struct span key, cons
     return edit_node_at(version_root(v), queue_key_with(key, prefix, &text));
 }
 
-/* An older key beside the job belongs to a job that was replaced. */
 static struct span text_beside(const struct node *job, const struct node *n)
 {
-    return n != NULL && job != NULL && n->created > job->modified ? node_value(n) : SPAN("");
+    return n != NULL && job != NULL && queue_note_counts(n->created, job->modified) ? node_value(n)
+                                                                                    : SPAN("");
 }
 
 /* A note is "ATTEMPTS/LIMIT DUE WORKER". */
@@ -67,9 +66,14 @@ struct job job_at(const struct api_call *call, struct span key)
     return job;
 }
 
+enum queue_state job_state_by(const struct node *claim)
+{
+    return claim != NULL ? queue_state_of(node_value(claim)) : JOB_WAITING;
+}
+
 bool job_is_spent(const struct job *job)
 {
-    return job->facts.limit > 0 && job->facts.attempts >= job->facts.limit;
+    return queue_is_last_attempt(job->facts.attempts, job->facts.limit);
 }
 
 struct span job_reason(const struct job *job)

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "api/common/write.h"
+#include "base/proto/queue_names.h"
 
 /* What the note of a job says. */
 struct job_note {
@@ -30,6 +31,8 @@ uint64_t job_now_s(const struct api_call *call);
 uint64_t job_ttl_left_s(const struct api_call *call, const struct node *n);
 
 struct job job_at(const struct api_call *call, struct span key);
+/* The state of the job that has this claim, which may be NULL. */
+enum queue_state job_state_by(const struct node *claim);
 /* Whether the job has had its last attempt. */
 bool job_is_spent(const struct job *job);
 /* Empty if there is none. */

@@ -6,6 +6,7 @@
 #include "api/common/unused.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
+#include "base/text_cut.h"
 #include "data/store/node.h"
 #include "data/store/path.h"
 #include "data/store/read.h"
@@ -41,7 +42,7 @@ static const char *read_taking(const struct form *f, struct pop_request *p)
     if (!read_flag(f, FORM_RAW, &p->is_raw))
         return "invalid value for \"raw\"";
     p->worker = f->value[FORM_WORKER];
-    if (p->worker.len > QUEUE_WORKER_BYTES || span_eq(p->worker, SPAN(QUEUE_DELAYED)))
+    if (p->worker.len > QUEUE_WORKER_BYTES || queue_state_of(p->worker) != JOB_RUNNING)
         return "\"worker\" must be a name of up to 255 bytes, other than \"" QUEUE_DELAYED "\"";
     if (!read_flag(f, FORM_LOST, &p->has_lost_job) || (p->has_lost_job && p->worker.len == 0))
         return "\"lost\" must be true or false, and needs \"worker\"";
@@ -73,15 +74,6 @@ static const char *read_done(const struct form *f, struct pop_request *p)
                : wrong;
 }
 
-/* A character that does not fit is left out whole. */
-static struct span cut_reason(struct span reason)
-{
-    size_t len = num_min(reason.len, QUEUE_REASON_BYTES);
-    while (len > 0 && len < reason.len && ((unsigned char)reason.ptr[len] & 0xc0) == 0x80)
-        len--;
-    return span_make(reason.ptr, len);
-}
-
 static const char *read_verdict(const struct form *f, struct pop_request *p)
 {
     const char *wrong = read_finishing(f, p);
@@ -103,7 +95,7 @@ static const char *read_verdict(const struct form *f, struct pop_request *p)
     if (!read_flag(f, FORM_KEEP_PLACE, &keeps_place) ||
         (keeps_place && (!form_has(f, FORM_TTL) || p->ttl_s > 0)))
         return "\"keepPlace\" must be true or false, and needs ttl=0";
-    p->reason = cut_reason(p->reason);
+    p->reason = text_cut(p->reason, QUEUE_REASON_BYTES);
     p->verdict = has_failed                ? POP_FAIL
                  : form_has(f, FORM_DELAY) ? POP_DELAY
                  : p->ttl_s > 0            ? POP_KEEP

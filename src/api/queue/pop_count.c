@@ -8,17 +8,6 @@
 
 #include <inttypes.h>
 
-enum state { WAITING, RUNNING, DELAYED, STATES };
-
-static const char *const state_names[STATES] = {"waiting", "running", "delayed"};
-
-static enum state state_of(const struct node *claim)
-{
-    if (claim == NULL)
-        return WAITING;
-    return span_eq(node_value(claim), SPAN(QUEUE_DELAYED)) ? DELAYED : RUNNING;
-}
-
 static uint64_t count_failed(const struct version *v, struct span queue)
 {
     SCOPED(buf) text = {0};
@@ -55,7 +44,7 @@ static const struct node *note_of(struct notes *notes, const struct node *job)
 static void add_numbers(struct buf *b, const struct api_call *call, struct span queue)
 {
     const struct version *v = view_version(call->view);
-    uint64_t counts[STATES] = {0}, oldest_s = UINT64_MAX;
+    uint64_t counts[JOB_STATES] = {0}, oldest_s = UINT64_MAX;
     const struct node *job, *claim;
     struct notes notes = {0};
     struct job_walk w;
@@ -63,13 +52,13 @@ static void add_numbers(struct buf *b, const struct api_call *call, struct span 
         (void)read_children_from(&notes.cursor, w.dir, SPAN(QUEUE_NOTE_PREFIX));
     notes.next = read_next(&notes.cursor);
     while ((job = job_walk_next(&w, &claim)) != NULL) {
-        counts[state_of(claim)]++;
+        counts[job_state_by(claim)]++;
         uint64_t due_s = claim == NULL ? job_read_note(job, note_of(&notes, job)).due_s : 0;
         if (due_s != 0)
             oldest_s = num_min(oldest_s, due_s);
     }
-    for (size_t i = 0; i < STATES; i++)
-        buf_printf(b, "\"%s\":%" PRIu64 ",", state_names[i], counts[i]);
+    for (size_t i = 0; i < JOB_FAILED; i++)
+        buf_printf(b, "\"%s\":%" PRIu64 ",", queue_state_names[i], counts[i]);
     buf_printf(b, "\"failed\":%" PRIu64, count_failed(v, queue));
     if (oldest_s != UINT64_MAX)
         buf_printf(b, ",\"age\":%" PRIu64, num_excess(job_now_s(call), oldest_s));
@@ -78,15 +67,15 @@ static void add_numbers(struct buf *b, const struct api_call *call, struct span 
 static void add_job(struct buf *b, const struct api_call *call, struct span key)
 {
     struct job job = job_at(call, key);
-    enum state state = state_of(job.claim);
+    enum queue_state state = job_state_by(job.claim);
     api_json_comma(b);
     buf_char(b, '{');
     api_json_text(b, "key", key);
-    api_json_text(b, "state", span_of(state_names[state]));
+    api_json_text(b, "state", span_of(queue_state_names[state]));
     buf_printf(b, ",\"attempts\":%" PRIu64, job.facts.attempts);
-    if (state == RUNNING)
+    if (state == JOB_RUNNING)
         api_json_text(b, "worker", node_value(job.claim));
-    if (state == DELAYED)
+    if (state == JOB_DELAYED)
         buf_printf(b, ",\"delay\":%" PRIu64, job_ttl_left_s(call, job.claim));
     if (job_reason(&job).len > 0)
         api_json_text(b, "reason", job_reason(&job));

@@ -97,8 +97,8 @@ static enum v2_code read_beside(struct pasts *p, const struct rollback_change *r
         struct span key = queue_key_with(job, queue_hidden_prefixes[i], &text);
         uint64_t found;
         enum v2_code code = past_resolve(v, key, &(struct past_when){.index = r->before}, r->viewer,
-                                         &found, i == 0 ? cause : &ignored);
-        if (code != V2_OK && i == 0)
+                                         &found, i == QUEUE_CLAIM ? cause : &ignored);
+        if (code != V2_OK && i == QUEUE_CLAIM)
             return code;
         if (code == V2_OK &&
             (p->beside[i] = past_tree_new(v, key, r->before, r->tree_bytes_max)) == NULL)
@@ -110,7 +110,6 @@ static enum v2_code read_beside(struct pasts *p, const struct rollback_change *r
 static void add_hidden_keys(struct rollback_jobs *out, const struct pasts *p, struct span job,
                             int64_t now_ns)
 {
-    enum { CLAIM, NOTE, REASON };
     SCOPED(buf) text = {0};
     const struct node *job_then = past_node_at(p->all, job);
     bool is_delayed = false;
@@ -120,11 +119,12 @@ static void add_hidden_keys(struct rollback_jobs *out, const struct pasts *p, st
         const struct node *then = past != NULL ? past_node_at(past, key) : NULL;
         if (then == NULL || node_expires_ns(then) <= now_ns)
             continue;
-        if (i == CLAIM) {
-            is_delayed = span_eq(node_value(then), SPAN(QUEUE_DELAYED));
+        if (i == QUEUE_CLAIM) {
+            is_delayed = queue_state_of(node_value(then)) == JOB_DELAYED;
             if (is_delayed)
                 add_write(&out->delays, key, then, now_ns);
-        } else if ((i == REASON || is_delayed) && then->created > job_then->modified &&
+        } else if ((i == QUEUE_REASON || is_delayed) &&
+                   queue_note_counts(then->created, job_then->modified) &&
                    (out->notes_bytes += key.len + then->value_len) <= NOTES_BYTES_MAX) {
             add_write(&out->notes, key, then, now_ns);
         }
