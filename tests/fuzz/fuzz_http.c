@@ -17,6 +17,7 @@
 #include "http_engine.h"
 #include "http_oracle.h"
 
+#include "api/queue/queue_memory.h"
 #include "base/listen.h"
 #include "base/log.h"
 #include "base/num.h"
@@ -362,7 +363,7 @@ static void scene_begin(struct scene *s)
                           &s->listen_fd, 1, &e) == 1);
     CP_ASSERT(getsockname(s->listen_fd, (struct sockaddr *)&s->at, &len) == 0);
     http_engine_init(&s->engine);
-    s->api = (struct api){.engine = &s->engine.base};
+    s->api = (struct api){.engine = &s->engine.base, .queues = queue_memory_new()};
 
     struct http_server_conf conf = {.workers = 1,
                                     .listen_fds = &s->listen_fd,
@@ -389,6 +390,7 @@ static void scene_end(struct scene *s)
         buf_fini(&c->got);
     }
     http_engine_fini(&s->engine);
+    queue_memory_free(s->api.queues);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)

@@ -8,6 +8,7 @@
  * method, the target, and optionally a space and the body. */
 #include "../unit/api/fake_engine.h"
 
+#include "api/queue/queue_memory.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/proto/url.h"
@@ -126,7 +127,7 @@ static void side_init(struct side *s, struct span read, struct span write)
     SCOPED(buf) reads = {0}, writes = {0};
 
     fake_engine_init(&s->engine);
-    s->api = (struct api){.engine = &s->engine};
+    s->api = (struct api){.engine = &s->engine, .queues = queue_memory_new()};
 
     struct store *store = s->engine.store;
 
@@ -286,7 +287,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
             send_to_both(sides, line);
     }
     CP_ASSERT(store_index(sides[0].engine.store) == store_index(sides[1].engine.store));
-    for (unsigned i = 0; i < 2; i++)
+    for (unsigned i = 0; i < 2; i++) {
+        queue_memory_free(sides[i].api.queues);
         fake_engine_fini(&sides[i].engine);
+    }
     return 0;
 }

@@ -3,6 +3,7 @@
  * body up to a byte 0x1e. */
 #include "../unit/api/fake_engine.h"
 
+#include "api/queue/queue_memory.h"
 #include "base/json/gojson.h"
 #include "data/store/read.h"
 #include "store_look.h"
@@ -114,10 +115,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t n)
     struct engine e;
     fake_engine_init(&e);
     e.shared = true;
-    struct api a = {.engine = &e};
+    struct api a = {.engine = &e, .queues = queue_memory_new()};
     for (unsigned i = 0; rest.len > 0 && i < REQUESTS_MAX; i++)
         send(&a, span_cut(&rest, 0x1e));
     store_check(e.store);
+    queue_memory_free(a.queues);
     fake_engine_fini(&e);
     return 0;
 }

@@ -224,10 +224,10 @@ struct api_write *job_txn_propose(const struct api_call *call, const struct job_
 }
 
 /* A reason has no condition, so its deletion fails if it has expired meanwhile. */
-bool job_txn_has_lost(const struct api_write *write, struct api_reply *out)
+bool job_txn_has_lost(const struct api_write *write)
 {
     enum v2_code code = write->proposal.code;
-    return out->has_lost = code == V2_TEST_FAILED || code == V2_KEY_NOT_FOUND;
+    return code == V2_TEST_FAILED || code == V2_KEY_NOT_FOUND;
 }
 
 void job_txn_fini(struct job_txn *t)

@@ -78,6 +78,6 @@ void job_txn_fail(struct job_txn *t, const struct job *job, struct span reason);
 /* As api_propose_txn. `reply` must begin with job_txn_has_lost. */
 struct api_write *job_txn_propose(const struct api_call *call, const struct job_txn *t,
                                   api_write_replier *reply, struct api_result *out);
-/* If the write has met a change, sets `out->has_lost` and returns true. */
-bool job_txn_has_lost(const struct api_write *write, struct api_reply *out);
+/* Whether the write has met a change, so that the request must be handled again. */
+bool job_txn_has_lost(const struct api_write *write);
 void job_txn_fini(struct job_txn *t);

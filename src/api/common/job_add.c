@@ -1,6 +1,7 @@
 #include "api/common/job_add.h"
 
 #include "api/common/reply.h"
+#include "base/mem.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
 
@@ -48,9 +49,20 @@ static bool refuse_list(const struct txn_list *l, const struct job_delay *delays
     return false;
 }
 
+/* The continuation after the first write. */
+struct used_indexes {
+    struct api_continuation continuation;
+    uint64_t last;
+};
+
 /* This write is not the caller's, so it has no results for the audit log. */
 static void reply_with_names(struct api_write *write, struct api_reply *out)
 {
+    if (!api_write_begin_reply(write, out))
+        return;
+    struct used_indexes *used = mem_zalloc(sizeof *used);
+    used->last = write->proposal.etcd_index;
+    write->continuation = &used->continuation;
     api_write_go_on(write, out);
     while (out->n_results > 0)
         event_unref(out->results[--out->n_results]);
@@ -105,11 +117,13 @@ bool job_delay_plan(const struct api_call *call, struct txn *t, const struct job
     if (refuse_list(&t->then, delays, count, out) || refuse_list(&t->otherwise, delays, count, out))
         return false;
     unsigned names = (unsigned)num_max(count_appends(&t->then), count_appends(&t->otherwise));
-    if (call->rq->step.index == 0) {
+    if (call->rq->continuation == NULL) {
         propose_names(call, names, out);
         return false;
     }
-    uint64_t first_index = call->rq->step.index + 1 - names, now_s = job_now_s(call);
+    const struct used_indexes *used =
+        CP_CONTAINER_OF(call->rq->continuation, struct used_indexes, continuation);
+    uint64_t first_index = used->last + 1 - names, now_s = job_now_s(call);
     name_jobs(&t->then, first_index, texts);
     name_jobs(&t->otherwise, first_index, texts);
     for (unsigned i = 0; i < count; i++)

@@ -16,8 +16,17 @@
 /* A head has little room. Clients recognize a key that was cut by this length. */
 #define LACKED_KEY_BYTES 128
 
+void api_continuation_free(struct api_continuation *c)
+{
+    if (c != NULL && c->free != NULL)
+        c->free(c);
+    else
+        mem_free(c);
+}
+
 void api_reply_fini(struct api_reply *r)
 {
+    api_continuation_free(r->continuation);
     buf_fini(&r->location);
     buf_fini(&r->headers);
     buf_fini(&r->body);

@@ -1,7 +1,6 @@
 #include "api/queue/job_choice.h"
 
 #include "api/common/job.h"
-#include "api/queue/job_walk.h"
 #include "base/clock.h"
 #include "base/hash.h"
 #include "base/num.h"
@@ -10,81 +9,68 @@
 #include "data/store/read.h"
 
 #include <inttypes.h>
-#include <stdatomic.h>
 #include <stdio.h>
 
 #define CONTEST_NS NS_PER_S /* after a loss */
 
 /* ---- reservations ---- */
 
-/* A job that is pushed out of its slot can be chosen twice, which only costs an attempt. */
-static struct reservation {
-    _Atomic uint64_t job_index;
-    _Atomic uint64_t taken_index; /* older versions still show the last job as free */
-} reservations[16381];
-
-static struct reservation *reservation_of(uint64_t job_index)
+static struct job_reservation *reservation_of(struct job_choices *c, uint64_t job_index)
 {
-    return &reservations[job_index % CP_COUNT(reservations)];
+    return &c->reservations[job_index % CP_COUNT(c->reservations)];
 }
 
-static bool is_reserved(const struct node *job, uint64_t version_index)
+static bool is_reserved(struct job_choices *c, const struct node *job, uint64_t version_index)
 {
-    struct reservation *r = reservation_of(job->modified);
+    struct job_reservation *r = reservation_of(c, job->modified);
     return atomic_load(&r->job_index) == job->modified ||
            atomic_load(&r->taken_index) > version_index;
 }
 
-void job_choice_release(uint64_t job_index, uint64_t taken_index)
+void job_choice_release(struct job_choices *c, uint64_t job_index, uint64_t taken_index)
 {
-    struct reservation *r = reservation_of(job_index);
+    struct job_reservation *r = reservation_of(c, job_index);
     if (taken_index != 0)
         atomic_store(&r->taken_index, taken_index);
     atomic_compare_exchange_strong(&r->job_index, &job_index, 0);
 }
 
-/* Returns false if another thread has been quicker. */
-static bool reserve(const struct node *job, uint64_t version_index)
+bool job_choice_reserve_this(struct job_choices *c, const struct version *v, const struct node *job)
 {
-    struct reservation *r = reservation_of(job->modified);
+    struct job_reservation *r = reservation_of(c, job->modified);
     if (atomic_exchange(&r->job_index, job->modified) == job->modified)
         return false;
-    if (atomic_load(&r->taken_index) <= version_index)
+    if (atomic_load(&r->taken_index) <= version_index(v))
         return true;
-    job_choice_release(job->modified, 0);
+    job_choice_release(c, job->modified, 0);
     return false;
 }
 
 /* ---- contests with other members ---- */
 
-static struct contest {
-    _Atomic uint64_t queue_hash, end_ns;
-    _Atomic unsigned rank, members;
-} contests[256];
-
 struct share {
     unsigned rank, members;
 };
 
-void job_choice_note_loss(struct span queue, unsigned rank, unsigned members)
+void job_choice_note_loss(struct job_choices *c, struct span queue, unsigned rank, unsigned members)
 {
     uint64_t hash = hash_bytes(queue);
-    struct contest *c = &contests[hash % CP_COUNT(contests)];
-    atomic_store(&c->rank, rank);
-    atomic_store(&c->members, members);
-    atomic_store(&c->end_ns, clock_mono_ns(&clock_system) + CONTEST_NS);
-    atomic_store(&c->queue_hash, hash);
+    struct job_contest *contest = &c->contests[hash % CP_COUNT(c->contests)];
+    atomic_store(&contest->rank, rank);
+    atomic_store(&contest->members, members);
+    atomic_store(&contest->end_ns, clock_mono_ns(&clock_system) + CONTEST_NS);
+    atomic_store(&contest->queue_hash, hash);
 }
 
 /* Without a contest, all jobs are this member's own. */
-static struct share share_of(struct span queue)
+static struct share share_of(struct job_choices *c, struct span queue)
 {
     uint64_t hash = hash_bytes(queue);
-    struct contest *c = &contests[hash % CP_COUNT(contests)];
-    if (atomic_load(&c->queue_hash) != hash ||
-        atomic_load(&c->end_ns) <= clock_mono_ns(&clock_system))
+    struct job_contest *contest = &c->contests[hash % CP_COUNT(c->contests)];
+    if (atomic_load(&contest->queue_hash) != hash ||
+        atomic_load(&contest->end_ns) <= clock_mono_ns(&clock_system))
         return (struct share){0, 1};
-    return (struct share){atomic_load(&c->rank), atomic_load(&c->members)};
+    return (struct share){atomic_load(&contest->rank), atomic_load(&contest->members)};
 }
 
 /* All members must compute the same. The index is mixed, because jobs often come at even steps. */
@@ -96,6 +82,13 @@ static bool is_own(const struct node *job, struct share share)
 
 /* ---- the search ---- */
 
+struct search {
+    struct job_choices *choices;
+    struct job_runs *runs;
+    struct share share;
+    uint64_t old_index;
+};
+
 struct choice {
     const struct node *job;  /* may be NULL */
     uint64_t since_index;    /* it has waited since then */
@@ -104,18 +97,18 @@ struct choice {
 
 /* Looks at the next JOB_CHOICE_WINDOW free jobs. Of those of other members it returns a random one,
  * because a third member may want one too. */
-static struct choice choose_in_window(struct job_walk *w, struct share share, uint64_t old_index)
+static struct choice choose_in_window(const struct search *s, struct job_walk *w)
 {
     const struct node *others[JOB_CHOICE_WINDOW], *job;
     struct choice best = {.since_index = UINT64_MAX};
     unsigned seen = 0, count = 0, old_count = 0;
-    while (seen < JOB_CHOICE_WINDOW && (job = job_walk_next_free(w)) != NULL) {
-        if (is_reserved(job, w->version_index))
+    while (seen < JOB_CHOICE_WINDOW && (job = job_walk_next_free(w, s->runs)) != NULL) {
+        if (is_reserved(s->choices, job, w->version_index))
             continue;
         seen++;
-        if (!is_own(job, share)) {
+        if (!is_own(job, s->share)) {
             others[count++] = job;
-            old_count = job->modified <= old_index ? count : old_count;
+            old_count = job->modified <= s->old_index ? count : old_count;
             continue;
         }
         const struct node *note = job_walk_note(w, job);
@@ -135,21 +128,20 @@ static struct choice choose_in_window(struct job_walk *w, struct share share, ui
 }
 
 /* Tried jobs that fill the window would keep it to themselves. So a second window then goes round
- * the rest of the queue, and stays wherever a job has waited longer. Queues that share a slot here
+ * the rest of the queue, and stays wherever a job has waited longer. Queues that share a slot
  * only disturb that round. */
-static _Atomic uint64_t second_windows[1024]; /* the name after which each begins */
-
-static const struct node *choose(struct job_walk *w, struct share share, uint64_t old_index)
+static const struct node *choose(const struct search *s, struct job_walk *w)
 {
-    struct choice first = choose_in_window(w, share, old_index);
+    struct choice first = choose_in_window(s, w);
     if (first.last == NULL)
         return first.job;
-    _Atomic uint64_t *place = &second_windows[w->queue_hash % CP_COUNT(second_windows)];
+    _Atomic uint64_t *place =
+        &s->choices->second_windows[w->queue_hash % CP_COUNT(s->choices->second_windows)];
     char name[QUEUE_NAME_DIGITS + 1];
     snprintf(name, sizeof name, "%0*" PRIu64, QUEUE_NAME_DIGITS, atomic_load(place));
     if (span_cmp(span_of(name), node_key(first.last)) > 0)
         job_walk_seek(w, span_of(name));
-    struct choice second = choose_in_window(w, share, old_index);
+    struct choice second = choose_in_window(s, w);
     if (second.since_index < first.since_index)
         return second.job;
     uint64_t next;
@@ -157,14 +149,15 @@ static const struct node *choose(struct job_walk *w, struct share share, uint64_
     return first.job;
 }
 
-const struct node *job_choice_reserve(const struct version *v, struct span queue,
+const struct node *job_choice_reserve(struct job_choices *c, struct job_runs *runs,
+                                      const struct version *v, struct span queue,
                                       uint64_t old_index)
 {
-    struct share share = share_of(queue);
+    const struct search search = {c, runs, share_of(c, queue), old_index};
     const struct node *job;
     do {
         struct job_walk w;
-        job = job_walk_begin(&w, v, queue) ? choose(&w, share, old_index) : NULL;
-    } while (job != NULL && !reserve(job, version_index(v)));
+        job = job_walk_begin(&w, v, queue) ? choose(&search, &w) : NULL;
+    } while (job != NULL && !job_choice_reserve_this(c, v, job));
     return job;
 }

@@ -16,21 +16,41 @@
  * more such jobs than the window holds, the order is only roughly that, but each gets its turn. */
 #pragma once
 
-#include "base/span.h"
+#include "api/queue/job_walk.h"
 
-#include <stdint.h>
+#include <stdatomic.h>
 
 #define JOB_CHOICE_WINDOW 64
 
-struct node;
-struct version;
+struct job_reservation {
+    _Atomic uint64_t job_index;
+    _Atomic uint64_t taken_index; /* older versions still show the last job as free */
+};
+
+struct job_contest {
+    _Atomic uint64_t queue_hash, end_ns;
+    _Atomic unsigned rank, members;
+};
+
+/* Starts zeroed. */
+struct job_choices {
+    /* A job that is pushed out of its slot can be chosen twice, which only costs an attempt. */
+    struct job_reservation reservations[16381];
+    struct job_contest contests[256];
+    _Atomic uint64_t second_windows[1024]; /* the name after which each begins */
+};
 
 /* Reserves and returns a free job of the directory `queue`, or returns NULL. A job is old if it was
  * written at or before `old_index`. */
-const struct node *job_choice_reserve(const struct version *v, struct span queue,
+const struct node *job_choice_reserve(struct job_choices *c, struct job_runs *runs,
+                                      const struct version *v, struct span queue,
                                       uint64_t old_index);
+/* Reserves a job that is free in `v`. Returns false if another request has it. */
+bool job_choice_reserve_this(struct job_choices *c, const struct version *v,
+                             const struct node *job);
 /* Ends the reservation of the job with this modifiedIndex. `taken_index` is the index at which this
  * member has taken the job, or 0. */
-void job_choice_release(uint64_t job_index, uint64_t taken_index);
+void job_choice_release(struct job_choices *c, uint64_t job_index, uint64_t taken_index);
 /* Notes that somebody else has been quicker. This member has the place `rank` among `members`. */
-void job_choice_note_loss(struct span queue, unsigned rank, unsigned members);
+void job_choice_note_loss(struct job_choices *c, struct span queue, unsigned rank,
+                          unsigned members);

@@ -1,18 +1,27 @@
 #include "api/queue/job_walk.h"
 
 #include "base/hash.h"
-#include "base/proto/queue_names.h"
 #include "data/store/edit.h"
 #include "data/store/node.h"
 #include "data/store/tree.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 #define LONG_RUN_JOBS 128 /* fewer are passed faster than they are looked up */
 #define NAME_BYTES    64
 
 /* ---- the walk ---- */
+
+/* Whether the walk is still among the names of claims. */
+static bool is_claim(const struct node *n)
+{
+    return n != NULL && span_starts(node_key(n), SPAN(QUEUE_CLAIM_PREFIX));
+}
+
+static struct span name_in_claim(const struct node *claim)
+{
+    return span_from(node_key(claim), strlen(QUEUE_CLAIM_PREFIX));
+}
 
 /* Jobs and claims have the same order, so one walk through each pairs them. */
 static void seek_claims(struct job_walk *w, struct span name)
@@ -39,16 +48,8 @@ void job_walk_seek(struct job_walk *w, struct span name)
 {
     read_children_after(&w->jobs, w->dir, name);
     seek_claims(w, name);
-}
-
-static bool is_claim(const struct node *n)
-{
-    return n != NULL && span_starts(node_key(n), SPAN(QUEUE_CLAIM_PREFIX));
-}
-
-static struct span name_in_claim(const struct node *claim)
-{
-    return span_from(node_key(claim), strlen(QUEUE_CLAIM_PREFIX));
+    if (is_claim(w->claim) && span_eq(name_in_claim(w->claim), name))
+        w->claim = read_next(&w->claims);
 }
 
 /* Negative if the walk's claim is that of a job before `job`. */
@@ -74,6 +75,18 @@ const struct node *job_walk_next(struct job_walk *w, const struct node **claim)
     return n;
 }
 
+const struct node *job_walk_next_claimed(struct job_walk *w, const struct node **claim)
+{
+    while (is_claim(w->claim)) {
+        *claim = w->claim;
+        w->claim = read_next(&w->claims);
+        const struct node *job = tree_find(node_body(w->dir)->kids, name_in_claim(*claim));
+        if (job != NULL && !node_is_dir(job) && queue_is_job_name(node_key(job)))
+            return job;
+    }
+    return NULL;
+}
+
 const struct node *job_walk_note(const struct job_walk *w, const struct node *job)
 {
     char name[sizeof QUEUE_NOTE_PREFIX + QUEUE_NAME_DIGITS] = QUEUE_NOTE_PREFIX;
@@ -83,16 +96,7 @@ const struct node *job_walk_note(const struct job_walk *w, const struct node *jo
 
 /* ---- runs of claimed jobs ---- */
 
-/* At `index`, each job from `first` to `last` had a claim. */
-struct run {
-    uint64_t queue_hash, index;
-    char first[QUEUE_NAME_DIGITS], last[QUEUE_NAME_DIGITS];
-};
-
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static struct run runs[64];
-
-static bool run_holds(const struct run *r, uint64_t queue_hash, const char *name)
+static bool run_holds(const struct job_run *r, uint64_t queue_hash, const char *name)
 {
     return r->queue_hash == queue_hash && memcmp(r->first, name, QUEUE_NAME_DIGITS) <= 0 &&
            memcmp(name, r->last, QUEUE_NAME_DIGITS) <= 0;
@@ -100,35 +104,35 @@ static bool run_holds(const struct run *r, uint64_t queue_hash, const char *name
 
 /* Returns the newest run that holds the name, or one with the index 0. It may be newer than the
  * walk's version, which does no harm: its jobs have been claimed or removed by now. */
-static struct run find_run(uint64_t queue_hash, const char *name)
+static struct job_run find_run(struct job_runs *runs, uint64_t queue_hash, const char *name)
 {
-    struct run found = {0};
-    pthread_mutex_lock(&lock);
-    for (const struct run *r = runs; r < runs + CP_COUNT(runs); r++)
+    struct job_run found = {0};
+    pthread_mutex_lock(&runs->lock);
+    for (const struct job_run *r = runs->known; r < runs->known + CP_COUNT(runs->known); r++)
         if (r->index > found.index && run_holds(r, queue_hash, name))
             found = *r;
-    pthread_mutex_unlock(&lock);
+    pthread_mutex_unlock(&runs->lock);
     return found;
 }
 
 /* Takes the place of the runs that end in the new one, or else that of the oldest. */
-static void remember_run(const struct run *run)
+static void remember_run(struct job_runs *runs, const struct job_run *run)
 {
-    struct run *oldest = runs;
-    pthread_mutex_lock(&lock);
-    for (struct run *r = runs; r < runs + CP_COUNT(runs); r++) {
+    struct job_run *oldest = runs->known;
+    pthread_mutex_lock(&runs->lock);
+    for (struct job_run *r = runs->known; r < runs->known + CP_COUNT(runs->known); r++) {
         if (r->index <= run->index && run_holds(run, r->queue_hash, r->last))
-            *r = (struct run){0};
+            *r = (struct job_run){0};
         if (r->index < oldest->index)
             oldest = r;
     }
     *oldest = *run;
-    pthread_mutex_unlock(&lock);
+    pthread_mutex_unlock(&runs->lock);
 }
 
 /* The walk is at the claimed job `name`. Moves it on as far as `known` is still true, and returns
  * the name of the last job that it has passed. */
-static struct span jump(struct job_walk *w, struct span name, const struct run *known)
+static struct span jump(struct job_walk *w, struct span name, const struct job_run *known)
 {
     const struct node *job = read_last_unchanged(&w->jobs, known->index);
     const struct node *claim = read_last_unchanged(&w->claims, known->index);
@@ -145,9 +149,9 @@ static struct span jump(struct job_walk *w, struct span name, const struct run *
     return end;
 }
 
-const struct node *job_walk_next_free(struct job_walk *w)
+const struct node *job_walk_next_free(struct job_walk *w, struct job_runs *runs)
 {
-    struct run run = {.queue_hash = w->queue_hash, .index = w->version_index}, known = {0};
+    struct job_run run = {.queue_hash = w->queue_hash, .index = w->version_index}, known = {0};
     const struct node *job, *claim;
     size_t passed = 0;
     while ((job = job_walk_next(w, &claim)) != NULL && claim != NULL) {
@@ -155,12 +159,12 @@ const struct node *job_walk_next_free(struct job_walk *w)
         if (passed++ == 0)
             memcpy(run.first, name.ptr, QUEUE_NAME_DIGITS);
         if (passed % LONG_RUN_JOBS == 0)
-            known = find_run(w->queue_hash, name.ptr);
+            known = find_run(runs, w->queue_hash, name.ptr);
         if (known.index > 0 && run_holds(&known, w->queue_hash, name.ptr))
             name = jump(w, name, &known);
         memcpy(run.last, name.ptr, QUEUE_NAME_DIGITS);
     }
     if (passed >= LONG_RUN_JOBS)
-        remember_run(&run);
+        remember_run(runs, &run);
     return job;
 }

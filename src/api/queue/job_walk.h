@@ -6,7 +6,21 @@
  * it. That is exact, and makes the cost depend on the changes instead of the length of the run. */
 #pragma once
 
+#include "base/proto/queue_names.h"
 #include "data/store/read.h"
+
+#include <pthread.h>
+
+/* At `index`, each job from `first` to `last` had a claim. */
+struct job_run {
+    uint64_t queue_hash, index;
+    char first[QUEUE_NAME_DIGITS], last[QUEUE_NAME_DIGITS];
+};
+
+struct job_runs {
+    pthread_mutex_t lock;
+    struct job_run known[64];
+};
 
 struct job_walk {
     const struct node *dir;
@@ -21,6 +35,9 @@ bool job_walk_begin(struct job_walk *w, const struct version *v, struct span que
 void job_walk_seek(struct job_walk *w, struct span name);
 /* Returns the next job, or NULL. Sets `*claim`, to NULL if the job is free. */
 const struct node *job_walk_next(struct job_walk *w, const struct node **claim);
-const struct node *job_walk_next_free(struct job_walk *w);
+const struct node *job_walk_next_free(struct job_walk *w, struct job_runs *runs);
+/* Returns the next job that has a claim, and sets `*claim`. It passes no free job, and so cannot be
+ * mixed with the two functions above. */
+const struct node *job_walk_next_claimed(struct job_walk *w, const struct node **claim);
 /* Looks up the note of a job of the queue. Returns NULL if it has none. */
 const struct node *job_walk_note(const struct job_walk *w, const struct node *job);

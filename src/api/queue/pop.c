@@ -57,9 +57,9 @@ static const char *read_finishing(const struct form *f, struct pop_request *p)
 {
     p->verdict = POP_FINISH;
     p->fence = f->value[FORM_FENCE];
-    if (!queue_is_job_name(path_name(p->job)) ||
-        !num_u64(f->value[FORM_PREV_INDEX], &p->job_index) ||
-        !num_u64(f->value[FORM_CREATED_INDEX], &p->claim_index))
+    if (!queue_is_job_name(path_name(p->receipt.key)) ||
+        !num_u64(f->value[FORM_PREV_INDEX], &p->receipt.job_index) ||
+        !num_u64(f->value[FORM_CREATED_INDEX], &p->receipt.claim_index))
         return NO_RECEIPT;
     return api_fence_is_good(p->fence, JOB_CONDITIONS)
                ? NULL
@@ -187,8 +187,8 @@ static void pop_handle(const struct api_call *call, struct api_result *out)
     const struct kind *kind =
         method == V2_M_PUT && !queue_is_job_name(path_name(p.queue)) ? &retrying : &kinds[method];
     if (kind->handle == pop_settle) {
-        p.job = p.queue;
-        p.queue.len -= num_min(p.queue.len, path_name(p.job).len + 1);
+        p.receipt.key = p.queue;
+        p.queue.len -= num_min(p.queue.len, path_name(p.receipt.key).len + 1);
     }
     SCOPED(buf) text = {0}, scratch = {0};
     buf_span(&text, span_trim_end(p.queue, "/"));

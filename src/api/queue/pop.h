@@ -1,7 +1,7 @@
 /* What the files of /v2/pop share. The caller has been admitted to the queue. */
 #pragma once
 
-#include "api/common/job.h"
+#include "api/common/job_receipt.h"
 
 struct pop_request {
     struct span queue; /* its key */
@@ -16,8 +16,7 @@ struct pop_request {
 
     /* With a receipt: */
     enum { POP_FINISH, POP_KEEP, POP_GIVE_BACK, POP_RELEASE, POP_DELAY, POP_FAIL } verdict;
-    struct span job;                 /* its key */
-    uint64_t job_index, claim_index; /* its modifiedIndex, and the createdIndex of its claim */
+    struct job_receipt receipt;
     struct span reason, fence;
 
     /* To list jobs beside their numbers: */

@@ -1,7 +1,4 @@
-/* pop_receipt: PUT and DELETE of the receipt of a job.
- *
- * A receipt names the claim that its take has made. It is valid while that claim lasts, and after
- * that for as long as the job has no other claim and still has the note of the same take. */
+/* pop_receipt: PUT and DELETE of the receipt of a job. */
 #include "api/common/fence.h"
 #include "api/common/reply.h"
 #include "api/queue/pop.h"
@@ -11,45 +8,22 @@
 #include "data/store/node.h"
 #include "data/store/read.h"
 
-#define RECEIPT_IS_OVER                                                                            \
-    "this receipt was used already, or its time has run out and another worker has had the job. "  \
-    "Take jobs with a longer ttl, or renew the receipt with a PUT"
-#define JOB_IS_GONE                                                                                \
-    "this receipt was used already, or the job was replaced or removed while it ran, or its time " \
-    "has run out and another worker has finished it"
-
-enum { REPLY_DONE, REPLY_JOB_IS_GONE }; /* api_write.variant */
-
-/* The header tells a worker that nobody else can get its job, so that it need not stop. */
-static void tell_job_is_gone(struct api_reply *out, uint64_t index)
-{
-    api_error(out, V2_TEST_FAILED, SPAN(JOB_IS_GONE), index);
-    buf_lit(&out->headers, "X-Copse-Job: gone\r\n");
-}
-
 static void reply(struct api_write *write, struct api_reply *out)
 {
-    if (job_txn_has_lost(write, out))
-        return;
-    if (write->proposal.code == V2_OK && write->variant == REPLY_JOB_IS_GONE) {
-        tell_job_is_gone(out, write->proposal.etcd_index);
+    if (job_txn_has_lost(write)) {
+        api_write_go_on(write, out);
     } else if (api_write_begin_reply(write, out)) {
         out->status = 204;
         out->type = API_TYPE_NONE;
     }
 }
 
-static bool has_own_note(const struct pop_request *p, const struct job *job)
+static void reply_that_job_is_gone(struct api_write *write, struct api_reply *out)
 {
-    return job->note != NULL && job->note->created == p->claim_index + 1;
-}
-
-/* A late renewal makes a new claim, and updates the note directly after it. */
-static bool has_own_claim(const struct pop_request *p, const struct job *job)
-{
-    return job->claim != NULL &&
-           (job->claim->created == p->claim_index ||
-            (has_own_note(p, job) && job->note->modified == job->claim->created + 1));
+    if (write->proposal.code == V2_OK)
+        job_receipt_tell_gone(out, write->proposal.etcd_index);
+    else
+        reply(write, out);
 }
 
 /* A refresh keeps the worker's name, and is no change for watchers, ETags or the key history. */
@@ -82,9 +56,9 @@ static void plan_return(const struct api_call *call, const struct pop_request *p
                         const struct job *job, struct job_txn *t)
 {
     SCOPED(buf) text = {0};
-    struct span key = queue_key_at(p->queue, p->claim_index, &text);
+    struct span key = queue_key_at(p->queue, p->receipt.claim_index, &text);
     struct job_note note = job->facts;
-    note.attempts -= note.attempts > 0 && has_own_note(p, job);
+    note.attempts -= note.attempts > 0 && job_receipt_has_note(&p->receipt, job);
     if (p->verdict == POP_RELEASE || node_is_tied(job->node) ||
         edit_node_at(version_root(view_version(call->view)), key) != NULL) {
         job_txn_release(t, job, note);
@@ -131,33 +105,17 @@ static void plan_verdict(const struct api_call *call, const struct pop_request *
         job_txn_fail(t, job, p->reason);
 }
 
-/* Returns true if `out` has a refusal of the receipt. Without the header of tell_job_is_gone, a
- * worker must stop: its queue was removed, or another worker can get a job of that name. */
-static bool refuse_receipt(const struct version *v, const struct pop_request *p,
-                           const struct job *job, bool is_same, struct api_reply *out)
-{
-    if (has_own_claim(p, job) || (is_same && job->claim == NULL && has_own_note(p, job)))
-        return false;
-    const struct node *queue = edit_node_at(version_root(v), p->queue);
-    bool has_queue = queue != NULL && queue->created < p->claim_index;
-    if (!is_same && has_queue && (job->node == NULL || p->verdict != POP_KEEP))
-        tell_job_is_gone(out, version_index(v));
-    else
-        api_error(out, V2_TEST_FAILED, is_same ? SPAN(RECEIPT_IS_OVER) : SPAN(JOB_IS_GONE),
-                  version_index(v));
-    return true;
-}
-
 void pop_settle(const struct api_call *call, const struct pop_request *p, struct api_result *out)
 {
     const struct version *v = view_version(call->view);
-    struct job job = job_at(call, p->job);
+    struct job job = job_at(call, p->receipt.key);
     SCOPED(job_txn) t = {0};
     SCOPED(buf) cause = {0};
     if (!api_fence_add(call, p->fence, &t.txn, out))
         return;
-    bool has_locks = txn_conditions_hold(&t.txn, v, &cause), is_claimed = has_own_claim(p, &job);
-    bool is_same = job.node != NULL && !node_is_dir(job.node) && job.node->modified == p->job_index;
+    bool has_locks = txn_conditions_hold(&t.txn, v, &cause);
+    bool is_claimed = job_receipt_has_claim(&p->receipt, &job);
+    bool is_same = job_receipt_has_job(&p->receipt, &job);
     /* Another member may have given the receipt. */
     if (!(has_locks && is_claimed && is_same) && api_waits(call, true, 0, out))
         return;
@@ -165,7 +123,7 @@ void pop_settle(const struct api_call *call, const struct pop_request *p, struct
         api_error(&out->reply, V2_TEST_FAILED, buf_as_span(&cause), version_index(v));
         return;
     }
-    if (refuse_receipt(v, p, &job, is_same, &out->reply))
+    if (job_receipt_refuse(&p->receipt, &job, p->verdict == POP_KEEP, v, &out->reply))
         return;
     /* A job that was written again stays claimed, or it would run twice at the same time. */
     bool is_kept = p->verdict == POP_KEEP && job.node != NULL;
@@ -180,7 +138,5 @@ void pop_settle(const struct api_call *call, const struct pop_request *p, struct
         job_txn_delete(&t, &job, QUEUE_CLAIM_PREFIX, job.claim);
         job_txn_delete(&t, &job, QUEUE_NOTE_PREFIX, job.note);
     }
-    struct api_write *write = job_txn_propose(call, &t, reply, out);
-    if (write != NULL)
-        write->variant = is_same || is_kept ? REPLY_DONE : REPLY_JOB_IS_GONE;
+    (void)job_txn_propose(call, &t, is_same || is_kept ? reply : reply_that_job_is_gone, out);
 }

@@ -1,16 +1,19 @@
 #include "rig.h"
 
+#include "api/queue/queue_memory.h"
+
 struct engine engine;
 struct api api;
 
 void api_setup(void)
 {
     fake_engine_init(&engine);
-    api = (struct api){.engine = &engine};
+    api = (struct api){.engine = &engine, .queues = queue_memory_new()};
 }
 
 void api_teardown(void)
 {
+    queue_memory_free(api.queues);
     fake_engine_fini(&engine);
 }
 

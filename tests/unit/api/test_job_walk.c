@@ -1,8 +1,8 @@
-/* job_walk beside a plain array of jobs. The walk jumps over the runs of claimed jobs that it
- * remembers, and a wrong jump would hide a job for ever. */
+/* job_walk and running_jobs beside a plain array of jobs. Both jump over claims that they remember,
+ * and a wrong jump would hide a job for ever. */
 #include "test.h"
 
-#include "api/queue/job_walk.h"
+#include "api/queue/queue_memory.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
 #include "data/store/bulk.h"
@@ -18,13 +18,14 @@
 enum { NEW_SLOT, OLD_SLOT }; /* of the two readers */
 
 struct place {
-    bool has_job, has_claim;
-    uint64_t busy_index; /* the last one after which it had no free job */
+    bool has_job, has_claim, is_running; /* a claim that is not running is a delay */
+    uint64_t busy_index;                 /* the last one after which it had no free job */
 };
 
 static struct {
     struct store *store;
-    char queue[24]; /* each seed has its own, because the runs outlast a store */
+    struct queue_memory *memory;
+    char queue[24];
     unsigned random;
     struct place now[NAMES], then[NAMES];
     const struct version *old; /* the state `then`, pinned; or NULL */
@@ -46,11 +47,20 @@ static struct span key_of(unsigned name, const char *prefix, struct buf *out)
     return queue_key_with(queue_key_at(span_of(model.queue), name, &job), prefix, out);
 }
 
-static void apply(enum op_verb verb, uint32_t flags, struct span key)
+static void apply_op(struct store_op op)
 {
     struct store_result r;
-    const struct store_op op = {verb, .flags = flags, .path = key};
     ck_assert_int_eq(store_apply(model.store, &op, 0, &r), V2_OK);
+}
+
+static void apply(enum op_verb verb, uint32_t flags, struct span key)
+{
+    apply_op((struct store_op){verb, .flags = flags, .path = key});
+}
+
+static struct span claim_value(const struct place *p)
+{
+    return p->is_running ? SPAN("worker") : SPAN(QUEUE_DELAYED);
 }
 
 /* With `writes` false, only the array changes, as while a member lags. */
@@ -60,8 +70,11 @@ static void change(unsigned name, bool has_job, bool has_claim, bool writes)
     struct place *p = &model.now[name];
     if (writes && has_job != p->has_job)
         apply(has_job ? OP_PUT : OP_DELETE, 0, key_of(name, "", &key));
-    if (writes && (has_claim || p->has_claim)) /* a claim that stays is renewed */
-        apply(has_claim ? OP_PUT : OP_DELETE, 0, key_of(name, QUEUE_CLAIM_PREFIX, &key));
+    p->is_running = has_claim && below(20) == 0;
+    if (writes && (has_claim || p->has_claim)) /* a claim that stays is written again */
+        apply_op((struct store_op){has_claim ? OP_PUT : OP_DELETE,
+                                   .path = key_of(name, QUEUE_CLAIM_PREFIX, &key),
+                                   .value = claim_value(p)});
     p->has_job = has_job;
     p->has_claim = has_claim;
 }
@@ -89,12 +102,16 @@ static void publish(void)
     (void)store_reclaim(model.store, 1000);
 }
 
-static void add_to_snapshot(struct bulk *b, struct span key, bool is_dir)
+static void add_to_snapshot(struct bulk *b, struct span key, bool is_dir, struct span value)
 {
     struct err e;
     uint64_t index = key.len > 1;
-    const struct bulk_node n = {
-        .path = key, .dir = is_dir, .created = index, .modified = index, .version = 1};
+    const struct bulk_node n = {.path = key,
+                                .dir = is_dir,
+                                .value = value,
+                                .created = index,
+                                .modified = index,
+                                .version = 1};
     ck_assert_msg(bulk_add(b, &n, &e) == 0, "%s", e.text);
 }
 
@@ -104,14 +121,15 @@ static void install_snapshot(void)
     SCOPED(buf) key = {0};
     struct bulk *b = bulk_new(store_index(model.store) + 1 + below(3));
     bulk_sum_trees(b);
-    add_to_snapshot(b, SPAN("/"), true);
-    add_to_snapshot(b, span_of(model.queue), true);
+    add_to_snapshot(b, SPAN("/"), true, SPAN(""));
+    add_to_snapshot(b, span_of(model.queue), true, SPAN(""));
     for (unsigned name = 0; name < NAMES; name++)
         if (model.now[name].has_job)
-            add_to_snapshot(b, key_of(name, "", &key), false);
+            add_to_snapshot(b, key_of(name, "", &key), false, SPAN(""));
     for (unsigned name = 0; name < NAMES; name++)
         if (model.now[name].has_claim)
-            add_to_snapshot(b, key_of(name, QUEUE_CLAIM_PREFIX, &key), false);
+            add_to_snapshot(b, key_of(name, QUEUE_CLAIM_PREFIX, &key), false,
+                            claim_value(&model.now[name]));
     store_take_over(model.store, bulk_finish(b));
 }
 
@@ -141,7 +159,7 @@ static void check_walk(const struct version *v, const struct place *places)
     unsigned name = 0;
     ck_assert(job_walk_begin(&w, v, span_of(model.queue)));
     for (;; name++) {
-        const struct node *job = job_walk_next_free(&w);
+        const struct node *job = job_walk_next_free(&w, &model.memory->runs);
         uint64_t found = NAMES;
         ck_assert(job == NULL || num_u64(node_key(job), &found));
         for (; name < found; name++)
@@ -165,6 +183,42 @@ static void check_claims(const struct version *v)
     ck_assert_ptr_null(job_walk_next(&w, &claim));
 }
 
+static void check_claimed(const struct version *v)
+{
+    struct job_walk w;
+    const struct node *claim, *job;
+    uint64_t found;
+    ck_assert(job_walk_begin(&w, v, span_of(model.queue)));
+    for (unsigned name = 0; name < NAMES; name++)
+        if (model.now[name].has_job && model.now[name].has_claim &&
+            ((job = job_walk_next_claimed(&w, &claim)) == NULL || !num_u64(node_key(job), &found) ||
+             found != name))
+            ck_abort_msg("%s misses the claimed job %u", model.queue, name);
+    ck_assert_ptr_null(job_walk_next_claimed(&w, &claim));
+}
+
+static void check_running(const struct version *v)
+{
+    SCOPED(running_jobs) running = {0};
+    size_t count = 0;
+    uint64_t found;
+    running_jobs_find(&running, &model.memory->running, v, span_of(model.queue));
+    for (unsigned name = 0; name < NAMES; name++)
+        if (model.now[name].is_running &&
+            (count == running.count ||
+             !num_u64(span_make(running.items[count++].name, QUEUE_NAME_DIGITS), &found) ||
+             found != name))
+            ck_abort_msg("%s misses the running job %u", model.queue, name);
+    ck_assert_uint_eq(running.count, count);
+}
+
+/* What a reader with an old version finds must not spoil the search of later ones. */
+static void search_running(const struct version *v)
+{
+    SCOPED(running_jobs) running = {0};
+    running_jobs_find(&running, &model.memory->running, v, span_of(model.queue));
+}
+
 static void take_step(void)
 {
     unsigned kind = below(100);
@@ -184,10 +238,12 @@ static void take_step(void)
 }
 
 /* It has one thread, so that sanitizer would only take minutes. */
-TEST(a_walk_finds_exactly_the_free_jobs, .times = SEEDS, .unless = UNDER_THREAD_SANITIZER)
+TEST(a_walk_finds_exactly_the_free_and_the_running_jobs, .times = SEEDS,
+     .unless = UNDER_THREAD_SANITIZER)
 {
     memset(&model, 0, sizeof model);
     model.store = store_new();
+    model.memory = queue_memory_new();
     model.random = (unsigned)_i + 1;
     snprintf(model.queue, sizeof model.queue, "/seed-%d", _i);
     apply(OP_PUT, OP_DIR, span_of(model.queue));
@@ -198,11 +254,16 @@ TEST(a_walk_finds_exactly_the_free_jobs, .times = SEEDS, .unless = UNDER_THREAD_
         const struct version *v = store_pin(model.store, NEW_SLOT);
         if (below(4) > 0) /* otherwise the next walk meets more changes at once */
             check_walk(v, model.now);
-        if (step % 16 == 0)
+        if (below(4) > 0)
+            check_running(v);
+        if (step % 16 == 0) {
             check_claims(v);
+            check_claimed(v);
+        }
         store_unpin(model.store, NEW_SLOT);
         if (model.old != NULL && below(3) == 0) {
             check_walk(model.old, model.then);
+            search_running(model.old);
             store_unpin(model.store, OLD_SLOT);
             model.old = NULL;
         } else if (model.old == NULL) {
@@ -213,6 +274,7 @@ TEST(a_walk_finds_exactly_the_free_jobs, .times = SEEDS, .unless = UNDER_THREAD_
     if (model.old != NULL)
         store_unpin(model.store, OLD_SLOT);
     store_free(model.store);
+    queue_memory_free(model.memory);
 }
 
 /* Adds the jobs 1 to 1000, and claims all but `free_name`. Other keys follow the claims. */
@@ -234,7 +296,7 @@ static uint64_t first_free(const char *queue, const char *after)
     uint64_t name = 0;
     ck_assert(job_walk_begin(&w, store_pin(model.store, NEW_SLOT), span_of(queue)));
     job_walk_seek(&w, span_of(after));
-    const struct node *job = job_walk_next_free(&w);
+    const struct node *job = job_walk_next_free(&w, &model.memory->runs);
     ck_assert(job == NULL || num_u64(node_key(job), &name));
     store_unpin(model.store, NEW_SLOT);
     return name;
@@ -243,6 +305,7 @@ static uint64_t first_free(const char *queue, const char *after)
 TEST(a_run_hides_no_job_of_another_queue_and_none_before_its_start)
 {
     model.store = store_new();
+    model.memory = queue_memory_new();
     fill_but("/middle", 500);
     fill_but("/last", 1000);
     store_publish(model.store);
@@ -252,4 +315,5 @@ TEST(a_run_hides_no_job_of_another_queue_and_none_before_its_start)
         ck_assert_uint_eq(first_free("/middle", ""), 500);
     }
     store_free(model.store);
+    queue_memory_free(model.memory);
 }
