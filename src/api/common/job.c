@@ -1,5 +1,6 @@
 #include "api/common/job.h"
 
+#include "api/common/admit.h"
 #include "api/common/reply.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -81,6 +82,18 @@ struct span job_reason(const struct job *job)
     return text_beside(job->node, job->reason);
 }
 
+bool job_admit_queue(const struct api_call *call, struct span queue, bool writes,
+                     struct api_result *out)
+{
+    SCOPED(buf) text = {0};
+    buf_span(&text, span_trim_end(queue, "/"));
+    buf_char(&text, '/');
+    struct span inside = buf_as_span(&text);
+    return api_admit(call, &(struct grant_ask){GRANT_READ, inside, .recursive = true}, out) &&
+           (!writes ||
+            api_admit(call, &(struct grant_ask){GRANT_WRITE, inside, .recursive = true}, out));
+}
+
 bool job_refuse_queue(struct span queue, struct api_result *out)
 {
     SCOPED(buf) job = {0}, text = {0};
@@ -124,6 +137,11 @@ void job_txn_require(struct job_txn *t, const struct job *job)
     require(t, job_txn_copy(t, job->key), job->node);
     require(t, key_with(t, job->key, QUEUE_CLAIM_PREFIX), job->claim);
     require(t, key_with(t, job->key, QUEUE_NOTE_PREFIX), job->note);
+}
+
+void job_txn_require_reason(struct job_txn *t, const struct job *job)
+{
+    require(t, key_with(t, job->key, QUEUE_REASON_PREFIX), job->reason);
 }
 
 void job_txn_require_missing(struct job_txn *t, struct span key)

@@ -37,6 +37,9 @@ enum queue_state job_state_by(const struct node *claim);
 bool job_is_spent(const struct job *job);
 /* Empty if there is none. */
 struct span job_reason(const struct job *job);
+/* As api_admit, for all keys of the queue. */
+bool job_admit_queue(const struct api_call *call, struct span queue, bool writes,
+                     struct api_result *out);
 /* Returns true if it has refused a key that cannot be that of a queue. */
 bool job_refuse_queue(struct span queue, struct api_result *out);
 
@@ -50,6 +53,7 @@ struct job_txn {
 
 /* Adds the conditions that the job, its claim and its note are unchanged. */
 void job_txn_require(struct job_txn *t, const struct job *job);
+void job_txn_require_reason(struct job_txn *t, const struct job *job);
 void job_txn_require_missing(struct job_txn *t, struct span key);
 void job_txn_add(struct job_txn *t, struct store_op op);
 /* Returns a copy of `text` that lasts as long as `t`. */

@@ -1,21 +1,63 @@
 #include "api/common/job_add.h"
 
 #include "api/common/reply.h"
+#include "base/json/jsonw.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "base/proto/queue_names.h"
+#include "base/proto/url.h"
+#include "data/store/edit.h"
+#include "data/store/node.h"
+#include "data/store/path.h"
+#include "data/store/read.h"
 
 #include <inttypes.h>
 
 #define OPS_PER_DELAY 2 /* the claim and the note */
 
-static unsigned count_appends(const struct txn_list *l)
+/* ---- ids ---- */
+
+const char *job_add_id_fault(const struct job_id *id, bool has_window)
 {
-    unsigned count = 0;
-    for (unsigned i = 0; i < l->n; i++)
-        count += l->op[i].op.verb == OP_POST;
-    return count;
+    if (id->text.ptr == NULL)
+        return has_window ? "\"window\" needs \"id\", and says how long that is remembered" : NULL;
+    if (id->text.len == 0 || id->text.len > QUEUE_ID_BYTES)
+        return "the id of a job must have from 1 to 255 bytes";
+    if (id->window_s == 0 || id->window_s > QUEUE_DELAY_MAX_S)
+        return "\"window\" must be a number of seconds from 1 to 2592000";
+    return NULL;
 }
+
+static struct span key_of_id(struct span queue, struct span id, struct buf *out)
+{
+    (void)queue_key_in(queue, SPAN(QUEUE_ID_PREFIX), out);
+    url_escape_query(out, id);
+    buf_printf(out, "-%0*d", QUEUE_NAME_DIGITS, 0);
+    return buf_as_span(out);
+}
+
+struct event *job_add_find_id(const struct api_call *call, struct span queue, struct span id)
+{
+    SCOPED(buf) key = {0}, json = {0};
+    const struct node *n =
+        edit_node_at(version_root(view_version(call->view)), key_of_id(queue, id, &key));
+    if (n == NULL)
+        return NULL;
+    bool has_name = !node_is_dir(n) && queue_is_job_name(node_value(n)); /* else it was edited */
+    struct span job =
+        has_name ? queue_key_in(queue, node_value(n), &key) : queue_key_at(queue, 0, &key);
+    buf_lit(&json, "{\"action\":\"get\",\"node\":{\"key\":");
+    jsonw_str(&json, job);
+    buf_lit(&json, "},\"duplicate\":true}\n");
+    return event_new(V2_GET, 0, job, buf_as_span(&json));
+}
+
+bool job_add_has_lost(const struct api_write *write)
+{
+    const struct proposal *p = &write->proposal;
+    return p->code == V2_NODE_EXIST && queue_kind_of(buf_as_span(&p->cause)) == QUEUE_ID;
+}
+
+/* ---- refusals ---- */
 
 static bool refuse(const char *cause, struct api_result *out)
 {
@@ -23,30 +65,63 @@ static bool refuse(const char *cause, struct api_result *out)
     return true;
 }
 
-/* Returns true if `out` has a refusal. */
-static bool refuse_list(const struct txn_list *l, const struct job_delay *delays, unsigned count,
-                        struct api_result *out)
+/* These return true if `out` has a refusal. */
+static bool refuse_addition(const struct job_addition *a, struct api_result *out)
 {
-    unsigned ops = l->n;
-    for (const struct job_delay *d = delays; d < delays + count; d++) {
-        if (d->list != l)
+    const struct store_op *op = &a->list->op[a->at].op;
+    bool has_id = a->id.text.ptr != NULL;
+    SCOPED(buf) key = {0};
+    if ((op->flags & OP_DIR) != 0)
+        return refuse(has_id ? "an id cannot be used with \"dir\""
+                             : "\"delay\" cannot be used with \"dir\"",
+                      out);
+    if (a->delay_s > 0 && (op->flags & OP_HAS_TTL) != 0 && op->ttl_s <= a->delay_s)
+        return refuse(
+            "\"ttl\" must be longer than \"delay\", or the job would expire before it is due", out);
+    if (job_refuse_queue(op->path, out))
+        return true;
+    return has_id && !api_is_clean_path(key_of_id(op->path, a->id.text, &key)) &&
+           refuse("the key of the queue is too long for this id", out);
+}
+
+static bool refuse_list(const struct txn_list *l, const struct job_addition *additions,
+                        unsigned count, struct api_result *out)
+{
+    unsigned ops = l->n, ids = 0;
+    bool has_ids = false; /* in either list */
+    for (const struct job_addition *a = additions; a < additions + count; a++) {
+        has_ids = has_ids || a->id.text.ptr != NULL;
+        if (a->list != l)
             continue;
-        const struct store_op *op = &l->op[d->at].op;
-        if ((op->flags & OP_DIR) != 0)
-            return refuse("\"delay\" cannot be used with \"dir\"", out);
-        if ((op->flags & OP_HAS_TTL) != 0 && op->ttl_s <= d->delay_s)
-            return refuse(
-                "\"ttl\" must be longer than \"delay\", or the job would expire before it "
-                "is due",
-                out);
-        ops += OPS_PER_DELAY;
+        if (refuse_addition(a, out))
+            return true;
+        ops += a->delay_s > 0 ? OPS_PER_DELAY : 0;
+        ids += a->id.text.ptr != NULL;
     }
     if (ops > TXN_OPS_MAX)
         return refuse("too many operations: an append with \"delay\" counts as three", out);
-    for (unsigned i = 0; i < l->n; i++)
-        if (l->op[i].op.verb == OP_POST && job_refuse_queue(l->op[i].op.path, out))
+    if (ops + ids > TXN_OPS_MAX)
+        return refuse("too many operations: each \"id\" counts as one", out);
+    for (unsigned i = 0; i < l->n; i++) {
+        const struct store_op *op = &l->op[i].op;
+        if (op->verb == OP_POST && job_refuse_queue(op->path, out))
             return true;
+        /* Its failure would count as a lost race, and the request would never end. */
+        if (has_ids && queue_kind_of(op->path) == QUEUE_ID)
+            return refuse("a transaction with \"id\" cannot also name the hidden key of an id",
+                          out);
+    }
     return false;
+}
+
+/* ---- the first write ---- */
+
+static unsigned count_appends(const struct txn_list *l)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < l->n; i++)
+        count += l->op[i].op.verb == OP_POST;
+    return count;
 }
 
 /* The continuation after the first write. */
@@ -82,7 +157,9 @@ static void propose_names(const struct api_call *call, unsigned count, struct ap
     (void)job_txn_propose(call, &t, reply_with_names, out);
 }
 
-/* An append without a delay gets a name too, so that the jobs stay in the order of the list. */
+/* ---- the second write ---- */
+
+/* A plain append gets a name too, so that the jobs stay in the order of the list. */
 static void name_jobs(struct txn_list *l, uint64_t index, struct job_txn *texts)
 {
     SCOPED(buf) key = {0};
@@ -99,22 +176,41 @@ static void name_jobs(struct txn_list *l, uint64_t index, struct job_txn *texts)
     }
 }
 
-static void add_hidden_keys(const struct job_delay *d, uint64_t now_s, struct job_txn *texts)
+static void add_hidden_keys(const struct job_addition *a, uint64_t now_s, struct job_txn *texts)
 {
-    struct store_op job = d->list->op[d->at].op;
+    struct store_op job = a->list->op[a->at].op;
     struct txn_list *hidden = &texts->txn.then;
+    SCOPED(buf) key = {0};
     texts->job_ttl_s = (job.flags & OP_HAS_TTL) != 0 ? job.ttl_s : 0;
-    job_txn_claim(texts, job.path, SPAN(QUEUE_DELAYED), d->delay_s, OP_EXIST_ANY);
-    job_txn_note(texts, job.path, (struct job_note){.due_s = now_s + d->delay_s}, OP_EXIST_ANY);
+    if (a->delay_s > 0) {
+        job_txn_claim(texts, job.path, SPAN(QUEUE_DELAYED), a->delay_s, OP_EXIST_ANY);
+        job_txn_note(texts, job.path, (struct job_note){.due_s = now_s + a->delay_s}, OP_EXIST_ANY);
+    }
+    if (a->id.text.ptr != NULL)
+        job_txn_add(texts,
+                    (struct store_op){OP_PUT, OP_EXIST_NO, OP_HAS_TTL, .ttl_s = a->id.window_s,
+                                      .path = key_of_id(path_parent(job.path), a->id.text, &key),
+                                      .value = path_name(job.path)});
     for (unsigned i = 0; i < hidden->n; i++)
-        *txn_list_add(d->list) = hidden->op[i];
+        *txn_list_add(a->list) = hidden->op[i];
     hidden->n = 0;
 }
 
-bool job_delay_plan(const struct api_call *call, struct txn *t, const struct job_delay *delays,
-                    unsigned count, struct job_txn *texts, struct api_result *out)
+/* A duplicate is an operation without a key. */
+static void drop_duplicates(struct txn_list *l)
 {
-    if (refuse_list(&t->then, delays, count, out) || refuse_list(&t->otherwise, delays, count, out))
+    unsigned kept = 0;
+    for (unsigned i = 0; i < l->n; i++)
+        if (l->op[i].op.path.ptr != NULL)
+            l->op[kept++] = l->op[i];
+    l->n = kept;
+}
+
+bool job_add_plan(const struct api_call *call, struct txn *t, struct job_addition *additions,
+                  unsigned count, struct job_txn *texts, struct api_result *out)
+{
+    if (refuse_list(&t->then, additions, count, out) ||
+        refuse_list(&t->otherwise, additions, count, out))
         return false;
     unsigned names = (unsigned)num_max(count_appends(&t->then), count_appends(&t->otherwise));
     if (call->rq->continuation == NULL) {
@@ -126,7 +222,20 @@ bool job_delay_plan(const struct api_call *call, struct txn *t, const struct job
     uint64_t first_index = used->last + 1 - names, now_s = job_now_s(call);
     name_jobs(&t->then, first_index, texts);
     name_jobs(&t->otherwise, first_index, texts);
-    for (unsigned i = 0; i < count; i++)
-        add_hidden_keys(&delays[i], now_s, texts);
-    return true;
+    /* After the first write, this member has every id that was acknowledged before the request. */
+    for (struct job_addition *a = additions; a < additions + count; a++) {
+        struct span *key = &a->list->op[a->at].op.path;
+        if (a->id.text.ptr != NULL)
+            a->duplicate = job_add_find_id(call, path_parent(*key), a->id.text);
+        if (a->duplicate != NULL)
+            *key = (struct span){0};
+        else
+            add_hidden_keys(a, now_s, texts);
+    }
+    drop_duplicates(&t->then);
+    drop_duplicates(&t->otherwise);
+    unsigned at;
+    if (txn_keys_apart(&t->then, &at) && txn_keys_apart(&t->otherwise, &at))
+        return true;
+    return !refuse("two appends to one queue have the same \"id\"", out);
 }

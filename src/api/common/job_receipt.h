@@ -26,3 +26,15 @@ bool job_receipt_refuse(const struct job_receipt *r, const struct job *job, bool
                         const struct version *v, struct api_reply *out);
 /* The refusal that tells a worker that nobody else can get its job, so that it need not stop. */
 void job_receipt_tell_gone(struct api_reply *out, uint64_t index);
+
+/* ---- a transaction that finishes a job ---- */
+
+/* Reads and tests the receipt, admits the caller to its queue, and plans the removal of the job in
+ * `removal`, whose first condition then has the key of the job. Returns false if `out` has a
+ * refusal, or a read to wait for. */
+bool job_receipt_plan_removal(const struct api_call *call, struct span text,
+                              struct job_txn *removal, struct api_result *out);
+/* Adds that plan to the end of the caller's transaction. Returns false if `out` has a refusal. */
+bool job_receipt_join_removal(struct txn *t, const struct txn *removal, struct api_result *out);
+/* Marks error 101 as a refusal of the receipt, because a false condition has that code too. */
+void job_receipt_mark_refusal(struct api_reply *out);

@@ -1,6 +1,5 @@
 /* pop: reads and admits the requests of /v2/pop. */
 #include "api/queue/pop.h"
-#include "api/common/admit.h"
 #include "api/common/fence.h"
 #include "api/common/form.h"
 #include "api/common/unused.h"
@@ -104,13 +103,26 @@ static const char *read_verdict(const struct form *f, struct pop_request *p)
     return NULL;
 }
 
+static bool is_job_of(struct span key, struct span queue)
+{
+    SCOPED(buf) text = {0};
+    if (!span_starts(key, SPAN("/")) || queue_kind_of(key) != QUEUE_JOB)
+        return false;
+    return span_eq(path_parent(key), queue) ||
+           span_eq(path_parent(key), queue_key_in(queue, SPAN(QUEUE_FAILED), &text));
+}
+
 static const char *read_retry(const struct form *f, struct pop_request *p)
 {
     bool retries = false;
-    (void)p;
-    if (read_flag(f, FORM_RETRY, &retries) && retries)
-        return NULL;
-    return NO_RECEIPT ". To move the failed jobs of a queue back, send retry=true";
+    if (!read_flag(f, FORM_RETRY, &retries)) {
+        p->retried = f->value[FORM_RETRY];
+        return is_job_of(p->retried, p->queue)
+                   ? NULL
+                   : "send retry=true for all failed jobs, or retry=KEY for one delayed or failed "
+                     "job of this queue";
+    }
+    return retries ? NULL : NO_RECEIPT ". To move the failed jobs of a queue back, send retry=true";
 }
 
 static const char *read_counting(const struct form *f, struct pop_request *p)
@@ -122,11 +134,17 @@ static const char *read_counting(const struct form *f, struct pop_request *p)
         form_has(f, FORM_WAIT) || form_has(f, FORM_RETRY) || form_has(f, FORM_PREV_INDEX))
         return "a GET only counts the jobs. Take one with a POST, and send a receipt with a DELETE "
                "or a PUT";
-    if (!read_flag(f, FORM_LIST, &lists))
-        return "invalid value for \"list\"";
-    if (!lists && (form_has(f, FORM_LIMIT) || form_has(f, FORM_AFTER)))
+    p->state = queue_state_named(f->value[FORM_LIST]);
+    if (p->state == JOB_STATES && !read_flag(f, FORM_LIST, &lists))
+        return "\"list\" must be true, false, waiting, running, delayed or failed";
+    p->shows = p->state != JOB_STATES                          ? POP_JOBS_IN_STATE
+               : lists                                         ? POP_ALL_JOBS
+               : span_eq(f->value[FORM_METRICS], SPAN("true")) ? POP_METRICS
+                                                               : POP_NUMBERS;
+    if (!lists && p->shows != POP_JOBS_IN_STATE &&
+        (form_has(f, FORM_LIMIT) || form_has(f, FORM_AFTER)))
         return "\"limit\" and \"after\" need list=true";
-    p->list_limit = lists ? QUEUE_LIST_JOBS_MAX : 0;
+    p->list_limit = QUEUE_LIST_JOBS_MAX;
     if (!read_number(f, FORM_LIMIT, 1, QUEUE_LIST_JOBS_MAX, &p->list_limit))
         return "\"limit\" must be a number from 1 to 1000";
     p->after = f->value[FORM_AFTER];
@@ -190,16 +208,9 @@ static void pop_handle(const struct api_call *call, struct api_result *out)
         p.receipt.key = p.queue;
         p.queue.len -= num_min(p.queue.len, path_name(p.receipt.key).len + 1);
     }
-    SCOPED(buf) text = {0}, scratch = {0};
-    buf_span(&text, span_trim_end(p.queue, "/"));
-    buf_char(&text, '/');
-    struct span inside = buf_as_span(&text);
-    if (!api_admit(call, &(struct grant_ask){GRANT_READ, inside, .recursive = true}, out))
-        return;
-    if (method != V2_M_GET &&
-        !api_admit(call, &(struct grant_ask){GRANT_WRITE, inside, .recursive = true}, out))
-        return;
-    if (!refuse_fields(call, kind, &p, &scratch, out) && !job_refuse_queue(p.queue, out) &&
+    SCOPED(buf) scratch = {0};
+    if (job_admit_queue(call, p.queue, method != V2_M_GET, out) &&
+        !refuse_fields(call, kind, &p, &scratch, out) && !job_refuse_queue(p.queue, out) &&
         !api_refuse_loading(call, out))
         kind->handle(call, &p, out);
 }

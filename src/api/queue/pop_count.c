@@ -2,8 +2,9 @@
 #include "api/common/reply.h"
 #include "api/queue/job_walk.h"
 #include "api/queue/pop.h"
+#include "base/metric.h"
 #include "base/num.h"
-#include "base/proto/queue_names.h"
+#include "base/proto/url.h"
 #include "data/store/node.h"
 
 #include <inttypes.h>
@@ -40,11 +41,17 @@ static const struct node *note_of(struct notes *notes, const struct node *job)
     return NULL;
 }
 
+struct numbers {
+    uint64_t in_state[JOB_STATES], age_s;
+    bool has_age;
+};
+
 /* A job that was written below feature level 6 has no time, and so no age. */
-static void add_numbers(struct buf *b, const struct api_call *call, struct span queue)
+static struct numbers count_jobs(const struct api_call *call, struct span queue)
 {
     const struct version *v = view_version(call->view);
-    uint64_t counts[JOB_STATES] = {0}, oldest_s = UINT64_MAX;
+    struct numbers n = {.in_state[JOB_FAILED] = count_failed(v, queue)};
+    uint64_t oldest_s = UINT64_MAX;
     const struct node *job, *claim;
     struct notes notes = {0};
     struct job_walk w;
@@ -52,59 +59,47 @@ static void add_numbers(struct buf *b, const struct api_call *call, struct span 
         (void)read_children_from(&notes.cursor, w.dir, SPAN(QUEUE_NOTE_PREFIX));
     notes.next = read_next(&notes.cursor);
     while ((job = job_walk_next(&w, &claim)) != NULL) {
-        counts[job_state_by(claim)]++;
+        n.in_state[job_state_by(claim)]++;
         uint64_t due_s = claim == NULL ? job_read_note(job, note_of(&notes, job)).due_s : 0;
         if (due_s != 0)
             oldest_s = num_min(oldest_s, due_s);
     }
-    for (size_t i = 0; i < JOB_FAILED; i++)
-        buf_printf(b, "\"%s\":%" PRIu64 ",", queue_state_names[i], counts[i]);
-    buf_printf(b, "\"failed\":%" PRIu64, count_failed(v, queue));
-    if (oldest_s != UINT64_MAX)
-        buf_printf(b, ",\"age\":%" PRIu64, num_excess(job_now_s(call), oldest_s));
+    n.has_age = oldest_s != UINT64_MAX;
+    n.age_s = num_excess(job_now_s(call), oldest_s);
+    return n;
 }
 
-static void add_job(struct buf *b, const struct api_call *call, struct span key)
+static void add_numbers(struct buf *b, struct numbers n)
 {
-    struct job job = job_at(call, key);
-    enum queue_state state = job_state_by(job.claim);
-    api_json_comma(b);
-    buf_char(b, '{');
-    api_json_text(b, "key", key);
-    api_json_text(b, "state", span_of(queue_state_names[state]));
-    buf_printf(b, ",\"attempts\":%" PRIu64, job.facts.attempts);
-    if (state == JOB_RUNNING)
-        api_json_text(b, "worker", node_value(job.claim));
-    if (state == JOB_DELAYED)
-        buf_printf(b, ",\"delay\":%" PRIu64, job_ttl_left_s(call, job.claim));
-    if (job_reason(&job).len > 0)
-        api_json_text(b, "reason", job_reason(&job));
-    buf_char(b, '}');
-}
-
-/* Returns false if it has replaced `out` by a refusal. */
-static bool add_jobs(struct api_reply *out, const struct api_call *call,
-                     const struct pop_request *p)
-{
-    SCOPED(buf) key = {0};
-    const struct node *job = NULL, *claim;
-    struct job_walk w;
-    if (job_walk_begin(&w, view_version(call->view), p->queue))
-        job_walk_seek(&w, p->after);
-    api_json_comma(&out->body);
-    buf_lit(&out->body, "\"jobs\":[");
-    for (uint64_t n = 0; (job = job_walk_next(&w, &claim)) != NULL && n < p->list_limit; n++) {
-        add_job(&out->body, call, queue_key_in(p->queue, node_key(job), &key));
-        if (!api_reply_fits(out, call->api->memory, 0))
-            return false;
+    for (size_t i = 0; i < JOB_STATES; i++) {
+        api_json_comma(b);
+        buf_printf(b, "\"%s\":%" PRIu64, queue_state_names[i], n.in_state[i]);
     }
-    buf_printf(&out->body, "],\"more\":%s", job != NULL ? "true" : "false");
-    return true;
+    if (n.has_age)
+        buf_printf(b, ",\"age\":%" PRIu64, n.age_s);
+}
+
+/* A label must be UTF-8 and a key need not be, so the queue is spelt as in a URL. */
+static void add_metrics(struct buf *b, struct span queue, struct numbers n)
+{
+    SCOPED(buf) labels = {0};
+    buf_lit(&labels, "queue=\"");
+    url_escape_key(&labels, queue);
+    buf_char(&labels, '"');
+    metric_head(b, "copse_queue_age_seconds", "gauge",
+                "How long the oldest waiting job of the queue has waited; 0 if no job waits.");
+    metric_u64(b, "copse_queue_age_seconds", buf_cstr(&labels), n.age_s);
+    metric_head(b, "copse_queue_jobs", "gauge", "The jobs of the queue in each state.");
+    for (size_t i = 0, len = labels.len; i < JOB_STATES; i++, labels.len = len) {
+        buf_printf(&labels, ",state=\"%s\"", queue_state_names[i]);
+        metric_u64(b, "copse_queue_jobs", buf_cstr(&labels), n.in_state[i]);
+    }
 }
 
 void pop_count(const struct api_call *call, const struct pop_request *p, struct api_result *out)
 {
     const struct version *v = view_version(call->view);
+    struct buf *b = &out->reply.body;
     if (api_waits(call, true, 0, out))
         return;
     struct span value = pop_value_in_the_way(v, p->queue);
@@ -114,9 +109,17 @@ void pop_count(const struct api_call *call, const struct pop_request *p, struct 
     }
     api_success(&out->reply, version_index(v), call->view->raft_index, call->view->raft_term);
     out->reply.only_read = true;
-    buf_char(&out->reply.body, '{');
-    if (p->after.len == 0) /* counting for each page would make a whole list quadratic */
-        add_numbers(&out->reply.body, call, p->queue);
-    if (p->list_limit == 0 || add_jobs(&out->reply, call, p))
-        buf_lit(&out->reply.body, "}\n");
+    if (p->shows == POP_METRICS) {
+        out->reply.type = API_TYPE_METRICS;
+        add_metrics(b, p->queue, count_jobs(call, p->queue));
+        return;
+    }
+    buf_char(b, '{');
+    /* Counting passes all jobs, so for each page it would make a whole list quadratic. */
+    if (p->shows != POP_JOBS_IN_STATE && p->after.len == 0)
+        add_numbers(b, count_jobs(call, p->queue));
+    if (p->blocked.len > 0)
+        api_json_text(b, "blocked", p->blocked);
+    if (p->shows == POP_NUMBERS || pop_list(call, p, &out->reply))
+        buf_lit(b, "}\n");
 }

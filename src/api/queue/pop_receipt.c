@@ -1,5 +1,6 @@
 /* pop_receipt: PUT and DELETE of the receipt of a job. */
 #include "api/common/fence.h"
+#include "api/common/founding.h"
 #include "api/common/reply.h"
 #include "api/queue/pop.h"
 #include "base/num.h"
@@ -8,7 +9,7 @@
 #include "data/store/node.h"
 #include "data/store/read.h"
 
-static void reply(struct api_write *write, struct api_reply *out)
+void pop_reply_done(struct api_write *write, struct api_reply *out)
 {
     if (job_txn_has_lost(write)) {
         api_write_go_on(write, out);
@@ -23,7 +24,7 @@ static void reply_that_job_is_gone(struct api_write *write, struct api_reply *ou
     if (write->proposal.code == V2_OK)
         job_receipt_tell_gone(out, write->proposal.etcd_index);
     else
-        reply(write, out);
+        pop_reply_done(write, out);
 }
 
 /* A refresh keeps the worker's name, and is no change for watchers, ETags or the key history. */
@@ -35,7 +36,7 @@ static void renew(const struct api_call *call, const struct pop_request *p, cons
                         .op = {OP_PUT, OP_EXIST_YES, OP_REFRESH | OP_HAS_TTL, .ttl_s = p->ttl_s,
                                .prev_index = job->claim->modified,
                                .path = queue_key_with(job->key, QUEUE_CLAIM_PREFIX, &key)}};
-    out->may_repeat = api_propose(call, &c, reply, out) != NULL;
+    out->may_repeat = api_propose(call, &c, pop_reply_done, out) != NULL;
 }
 
 static void plan_renewal(const struct pop_request *p, const struct job *job, struct job_txn *t)
@@ -111,7 +112,7 @@ void pop_settle(const struct api_call *call, const struct pop_request *p, struct
     struct job job = job_at(call, p->receipt.key);
     SCOPED(job_txn) t = {0};
     SCOPED(buf) cause = {0};
-    if (!api_fence_add(call, p->fence, &t.txn, out))
+    if (api_refuse_other_founding(call, out) || !api_fence_add(call, p->fence, &t.txn, out))
         return;
     bool has_locks = txn_conditions_hold(&t.txn, v, &cause);
     bool is_claimed = job_receipt_has_claim(&p->receipt, &job);
@@ -138,5 +139,6 @@ void pop_settle(const struct api_call *call, const struct pop_request *p, struct
         job_txn_delete(&t, &job, QUEUE_CLAIM_PREFIX, job.claim);
         job_txn_delete(&t, &job, QUEUE_NOTE_PREFIX, job.note);
     }
-    (void)job_txn_propose(call, &t, is_same || is_kept ? reply : reply_that_job_is_gone, out);
+    (void)job_txn_propose(call, &t, is_same || is_kept ? pop_reply_done : reply_that_job_is_gone,
+                          out);
 }

@@ -9,6 +9,9 @@
 #define FOUNDING_HEADER "X-Copse-Founding-Id"
 /* A printf format for the whole line, without its end. */
 #define FOUNDING_HEADER_LINE FOUNDING_HEADER ": %016" PRIx64
+/* The cause of error 101 for a request whose header names another store. */
+#define FOUNDING_REFUSAL                                                                           \
+    "this lock, lease or job belongs to a store that has been wiped or restored since"
 
 /* Returns the id in the value of that header. 0 stands for none, and for a malformed one. */
 uint64_t founding_header_parse(struct span value);

@@ -52,3 +52,17 @@ def listed(m, queue="/q"):
 
 def refusal(response):
     return response.status, response.json["errorCode"]
+
+
+def append(value, queue="/q", **fields):
+    """An operation of a transaction."""
+    return {"action": "append", "key": queue, "value": value, **fields}
+
+
+def run_out(m, key):
+    """Ends the time of a job's claim, as its expiry does."""
+    assert m.ask("DELETE", "/v2/keys" + claim_of(key)).status == 200
+
+
+def log_index(m):
+    return int(m.ask("GET", "/v2/keys/").headers["X-Raft-Index"])
