@@ -24,14 +24,14 @@ static void show_all(const struct accounts *a)
     for (uint32_t i = 0; a != NULL && i < a->n_users; i++) {
         struct span missing = {0};
         struct api_reply reply = {0};
-        CP_ASSERT(account_render_whole_user(&reply, NULL, a, a->users[i], &missing));
+        CP_ASSERT(account_render_whole_user(&reply, NULL, a, accounts_user_at(a, i), &missing));
         check_json(&reply.body);
         api_reply_fini(&reply);
-        account_render_user(&b, a->users[i]->name, a->users[i]->roles);
+        account_render_user(&b, accounts_user_at(a, i)->name, accounts_user_at(a, i)->roles);
         check_json(&b);
     }
     for (uint32_t i = 0; a != NULL && i < a->n_roles; i++) {
-        CP_ASSERT(account_render_role_named(&b, a, a->roles[i]->name));
+        CP_ASSERT(account_render_role_named(&b, a, accounts_role_at(a, i)->name));
         check_json(&b);
     }
     buf_fini(&b);

@@ -152,9 +152,9 @@ static void step_account(struct dump *d, struct buf *b)
     const struct accounts *a = d->accounts;
 
     if (a != NULL && d->users_done < a->n_users) {
-        dump_write_user(b, a->users[d->users_done++]);
+        dump_write_user(b, accounts_user_at(a, d->users_done++));
     } else if (a != NULL && d->roles_done < a->n_roles) {
-        dump_write_role(b, a->roles[d->roles_done++]);
+        dump_write_role(b, accounts_role_at(a, d->roles_done++));
     } else {
         d->part = DUMPING_NODES;
         add_node(d, b, SPAN("/"), d->root);

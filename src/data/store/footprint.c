@@ -1,6 +1,7 @@
 #include "data/store/footprint.h"
 
 #include "base/num.h"
+#include "data/store/account_tree.h"
 #include "data/store/edit.h"
 #include "data/store/store_priv.h"
 
@@ -10,7 +11,7 @@
 #define TIMER_BYTES                                                                                \
     (sizeof(struct node_timer) + sizeof(struct timer_record) + sizeof(struct timer_entry))
 #define LEASE_BYTES   (POOL_OVERHEAD_BYTES + 2 * sizeof(struct lease *))
-#define ACCOUNT_BYTES (sizeof(struct role) + POOL_OVERHEAD_BYTES + sizeof(struct role *))
+#define ACCOUNT_BYTES (sizeof(struct role) + sizeof(struct account_tree) + 2 * POOL_OVERHEAD_BYTES)
 
 static inline uint64_t tree_bytes(const struct node *n)
 {
@@ -35,16 +36,7 @@ uint64_t footprint_of_store(const struct store *s)
 
 uint64_t footprint_of_accounts(const struct accounts *a)
 {
-    uint64_t bytes = 0;
-    for (uint32_t i = 0; a != NULL && i < a->n_users; i++) {
-        const struct user *u = a->users[i];
-        bytes += ACCOUNT_BYTES + u->name.len + u->hash.len + u->roles.packed.len;
-    }
-    for (uint32_t i = 0; a != NULL && i < a->n_roles; i++) {
-        const struct role *r = a->roles[i];
-        bytes += ACCOUNT_BYTES + r->name.len + r->read.packed.len + r->write.packed.len;
-    }
-    return bytes;
+    return a != NULL ? (a->n_users + (uint64_t)a->n_roles) * ACCOUNT_BYTES + a->text_bytes : 0;
 }
 
 int64_t footprint_of_new_node(const struct store_op *op, size_t missing_from)

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/proto/limits.h"
 #include "data/store/account.h"
+#include "data/store/account_tree.h"
 
 #include <stdio.h>
 
@@ -380,4 +381,48 @@ TEST(pinned)
     store_unpin(s, 0);
     store_unpin(s, 1);
     store_free(s);
+}
+
+/* Counts the nodes that no other tree shares, and checks their balance. */
+static unsigned count_unshared(const struct account_tree *tree)
+{
+    if (tree == NULL || atomic_load(&tree->refs) > 1)
+        return 0;
+    uint32_t lower = tree->side[0] != NULL ? tree->side[0]->count + 1 : 1;
+    uint32_t higher = tree->count + 1 - lower;
+    CP_ASSERT(lower <= 3 * higher && higher <= 3 * lower);
+    return 1 + count_unshared(tree->side[0]) + count_unshared(tree->side[1]);
+}
+
+/* Names come and go in rising, falling and scattered order. */
+TEST(a_change_shares_nearly_all_with_the_accounts_before)
+{
+    enum { NAMES = 1009, LOGARITHMIC_NODES = 32 };
+    static const unsigned strides[] = {1, NAMES - 1, 389, 577, 2, NAMES - 3};
+    const struct accounts *a = NULL;
+    char name[16];
+    for (size_t round = 0; round < CP_COUNT(strides); round++) {
+        bool adds = round % 2 == 0;
+        for (unsigned i = 0; i < NAMES; i++) {
+            struct account_result r;
+            snprintf(name, sizeof name, "%04u", i * strides[round] % NAMES);
+            account_apply(a,
+                          &(struct account_op){.verb = adds ? ACCOUNT_PUT_USER : ACCOUNT_DELETE_USER,
+                                               .name = span_of(name),
+                                               .hash = adds ? SPAN("h") : SPAN("")},
+                          &r);
+            CP_ASSERT(count_unshared(r.after->users) < LOGARITHMIC_NODES);
+            CP_ASSERT((accounts_user(a, span_of(name)) == NULL) == adds);
+            CP_ASSERT((accounts_user(r.after, span_of(name)) != NULL) == adds);
+            accounts_unref(a);
+            a = r.after;
+        }
+        ck_assert_uint_eq(a->n_users, adds ? NAMES : 0);
+        ck_assert_uint_eq(a->text_bytes, a->n_users * strlen("0000h"));
+        for (unsigned i = 0; i < a->n_users; i++) {
+            snprintf(name, sizeof name, "%04u", i);
+            CP_ASSERT(span_eq(accounts_user_at(a, i)->name, span_of(name)));
+        }
+    }
+    accounts_unref(a);
 }
