@@ -2,6 +2,9 @@
 
 bool own_keys_has(struct span top, struct span key, bool is_dir)
 {
+    if (key.len <= top.len) /* the top was asked for by name */
+        return false;
+
     bool is_in_root = top.len <= 1;
     struct span rest = span_from(key, is_in_root ? 0 : top.len);
 
