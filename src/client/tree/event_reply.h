@@ -20,6 +20,7 @@ struct event_reply {
     uint64_t index;                    /* X-Etcd-Index; 0 when absent */
     uint64_t line_index;               /* of a line of a watch that has no node, such as `sync` */
     bool is_error;                     /* it has an errorCode, so it is no event after all */
+    bool was_closed;                   /* as in its http_reply */
     struct event_history history;
     struct buf action_text;
 };

@@ -15,6 +15,7 @@ struct event {
     bool dir;      /* the node is (was) a directory */
     bool refresh;  /* nobody is told; keeps its place in the history */
     bool replaced; /* a node stood there before: decides 200 or 201 */
+    bool was_closed; /* that node was closed to others; false in an event from a snapshot */
     /* To how many pollers the server is sending it. Only this and `refs` ever change. */
     atomic_uint pollers;
     uint64_t index;
