@@ -14,3 +14,5 @@ bool git_answers(const char *directory, const char *const *words, struct span li
 /* Sets `directory` to where git must run to see `real`. Returns the name that it has there. */
 const char *git_locate(const char *real, struct buf *directory);
 bool git_has_entry(struct span directory, const char *name);
+/* Whether `directory` is the top of a work tree. */
+bool git_is_top(struct span directory);
