@@ -11,22 +11,39 @@
 
 #define UNCOMMITTED " (with uncommitted changes)"
 
-/* Returns 0 unless the clone is shallow. */
-static uint64_t read_cut_s(const char *directory)
+/* This spares each push one run of git. `directory` ends with a slash. */
+static bool is_shallow(const char *directory)
 {
-    const char *const shallow[] = {GIT, "rev-parse", "--is-shallow-repository", NULL};
-    const char *const roots[] = {GIT,    "rev-list", "--timestamp", "--max-parents=0",
-                                 "HEAD", "--",       NULL};
-    SCOPED(buf) lines = {0};
-    uint64_t time_s;
+    SCOPED(buf) repository = {0};
 
-    if (!git_answers(directory, shallow, SPAN("true\n")) ||
-        git_run(directory, roots, true, &lines, NULL) != 0)
-        return 0;
+    return git_find_repository(git_find_work_tree(span_of(directory)), &repository, NULL) == 0 &&
+           git_has_entry(buf_as_span(&repository), "shallow");
+}
 
-    struct span rest = buf_as_span(&lines);
+/* Git lists the commits at a cut as having no parents, but their text still names them. A true root
+ * stands in only if there is no cut: git calls a clone of a branch with one commit shallow too. */
+static void read_cut(const char *directory, struct buf *out)
+{
+    const char *const oldest[] = {GIT,    "rev-list", "--timestamp", "--header", "--max-parents=0",
+                                  "HEAD", "--",       NULL};
+    SCOPED(buf) list = {0};
 
-    return num_u64(span_cut(&rest, ' '), &time_s) ? time_s : 0;
+    if (!is_shallow(directory) || git_run(directory, oldest, true, &list, NULL) != 0)
+        return;
+
+    struct span all = buf_as_span(&list);
+
+    for (struct span rest = all; rest.len > 0;) {
+        struct span text = span_cut(&rest, '\0'), first = span_cut(&text, '\n');
+        struct span time = span_cut(&first, ' ');
+
+        for (struct span line; (line = span_cut(&text, '\n')).len > 0;) {
+            if (span_eq(span_cut(&line, ' '), SPAN("parent")))
+                buf_printf(out, "%.*s %.*s\n", (int)time.len, time.ptr, (int)line.len, line.ptr);
+        }
+    }
+    if (out->len == 0)
+        buf_span(out, span_cut(&all, '\n'));
 }
 
 /* Returns the short id and the subject, which are in `text`. */
@@ -46,22 +63,22 @@ static struct span read_commit(const char *directory, struct buf *text, struct g
     return line;
 }
 
-void git_read_head(const char *path, size_t label_max_bytes, struct git_head *out)
+void git_read_head(const char *path, bool is_edited, size_t label_max_bytes, struct git_head *out)
 {
     char real[PATH_MAX];
 
     if (realpath(path, real) == NULL)
         return;
 
-    SCOPED(buf) directory = {0}, commit = {0}, changes = {0};
-    const char *const status[] = {
-        GIT, "status", "--porcelain", "--untracked-files=no", "--", git_locate(real, &directory),
-        NULL};
+    SCOPED(buf) directory = {0}, commit = {0};
+
+    (void)git_locate(real, &directory);
+
     struct span label = read_commit(buf_cstr(&directory), &commit, out);
     struct span top = git_find_work_tree(buf_as_span(&directory));
 
-    out->is_edited = git_run(directory.ptr, status, true, &changes, NULL) != 0 || changes.len > 0;
-    out->cut_s = read_cut_s(directory.ptr);
+    out->is_edited = is_edited;
+    read_cut(directory.ptr, &out->cut);
     buf_span(&out->place, span_trim_end(span_of(real + num_excess(top.len, 1)), "/"));
     label.len = num_min(label.len, label_max_bytes - (out->is_edited ? strlen(UNCOMMITTED) : 0));
     while (!jsonw_is_utf8(label))
@@ -73,6 +90,7 @@ void git_read_head(const char *path, size_t label_max_bytes, struct git_head *ou
 
 void git_head_fini(struct git_head *head)
 {
+    buf_fini(&head->cut);
     buf_fini(&head->place);
     buf_fini(&head->label);
 }
@@ -100,4 +118,13 @@ int git_has_ancestor(const char *path, const char *id, bool *has, struct err *e)
         *has = span_contains(buf_as_span(&list), span_of(id));
     }
     return *has ? 0 : rc;
+}
+
+bool git_is_in_submodule(const char *real)
+{
+    const char *const words[] = {GIT, "rev-parse", "--show-superproject-working-tree", NULL};
+    SCOPED(buf) directory = {0}, line = {0};
+
+    (void)git_locate(real, &directory);
+    return git_run(buf_cstr(&directory), words, true, &line, NULL) == 0 && line.len > 0;
 }

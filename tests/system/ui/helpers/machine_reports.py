@@ -1,5 +1,6 @@
 """Writes the reports that the screen Machines shows."""
 import json
+import urllib.parse
 
 from system.rollout.helpers import machines
 
@@ -9,7 +10,7 @@ TTL_S = 10 * 365 * 86400
 def stamp(server, key):
     def nodes(node):
         return [node, *(below for child in node.get("nodes", []) for below in nodes(child))]
-    top = server.node(key + "?recursive=true&sorted=true&hidden")
+    top = server.node(urllib.parse.quote(key) + "?recursive=true&sorted=true&hidden")
     return machines.stamp(nodes(top) if top else [])
 
 
