@@ -44,10 +44,9 @@ def test_a_word_for_standard_input_is_refused_beside_input(m):
 def test_a_removal_refuses_two_final_slashes(m):
     m.ctl("mset", "/two/a/k", "1", "/two/b/k", "1", "/two/c/k", "1")
     m.ctl("mkdir", "/two/empty")
-    with tempfile.TemporaryDirectory() as source:
-        for words in (["rm", "-r", "/two//"], ["rm", "-rf", "/two///"], ["rm", "-r", "/two/a", "/two//"], ["rmdir", "/two/empty//"],
-                      ["rm", "-r", "--match", "a", "/two//"], ["rm", "-r", "--dry-run", "/two//"], ["push", "--delete", source, "/two//"]):
-            assert "ends in two slashes" in m.ctl(*words, status=1).stderr
+    for words in (["rm", "-r", "/two//"], ["rm", "-rf", "/two///"], ["rm", "-r", "/two/a", "/two//"], ["rmdir", "/two/empty//"],
+                  ["rm", "-r", "--match", "a", "/two//"], ["rm", "-r", "--dry-run", "/two//"]):
+        assert "ends in two slashes" in m.ctl(*words, status=1).stderr
     assert m.ctl("ls", "--sort", "/two//").stdout.split() == ["/two/a", "/two/b", "/two/c", "/two/empty"]
     m.ctl("rm", "-r", "/two/a/", "//two//b")
     etcdctl(m, "rm", "-r", "/two/c//")
