@@ -2,6 +2,7 @@
 #include "cluster/state/state_machine.h"
 
 #include "base/num.h"
+#include "base/proto/queue_names.h"
 #include "data/codec/txn.h"
 #include "data/store/footprint.h"
 
@@ -51,6 +52,26 @@ uint64_t state_machine_growth(struct state_machine *s, const struct command *c)
     else if (c->kind == COMMAND_ACCOUNT)
         return footprint_of_account_op(s->store, &c->account);
     return bytes > 0 ? (uint64_t)bytes : 0;
+}
+
+/* A job that moves is deleted, and written under another name. */
+bool state_machine_works_on_jobs(const struct command *c)
+{
+    if (c->kind != COMMAND_TXN && c->kind != COMMAND_LARGE_TXN)
+        return false;
+    SCOPED(txn) t = {0};
+    bool good = txn_unpack(c->kind, c->txn, &t);
+    CP_ASSERT(good); /* the decoder has read it */
+    int added_jobs = 0;
+    for (unsigned i = 0; i < t.then.n; i++) {
+        const struct store_op *op = &t.then.op[i].op;
+        enum queue_kind kind = queue_kind_of(op->path);
+        if (kind == QUEUE_JOB)
+            added_jobs += op->verb == OP_DELETE ? -1 : 1;
+        else if (kind >= QUEUE_HIDDEN_KEYS)
+            return false;
+    }
+    return added_jobs <= 0 && t.otherwise.n == 0;
 }
 
 static uint64_t list_history_growth(const struct store *store, const struct txn_list *list)

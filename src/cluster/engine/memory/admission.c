@@ -12,7 +12,8 @@
 #define TRICKLE_MS      100
 #define COMPACTION_MS   500 /* then it counts as lost */
 #define COMPACTION_PARTS                                                                           \
-    64 /* of the data limit are dropped beyond the need, so that it is seldom */
+    64                  /* of the data limit are dropped beyond the need, so that it is seldom */
+#define WORKER_PARTS 64 /* of the data limit lie beyond it, for the claims and notes of jobs */
 
 static bool trickles(struct admission *a, uint64_t bytes)
 {
@@ -55,6 +56,13 @@ static bool fits_without_history(const struct admission *a, const struct memory_
         member_reports_least_room(a->use->reports, why->data_bytes - past->used);
     bare.needed_bytes = why->needed_bytes;
     return data_bytes <= num_excess(bare.data_limit_bytes, bare.data_bytes) && !is_too_large(&bare);
+}
+
+/* The room that workers have in a full store, which they could otherwise never empty. */
+static uint64_t worker_room_bytes(const struct memory_shortage *why)
+{
+    return num_excess(why->data_limit_bytes + why->data_limit_bytes / WORKER_PARTS,
+                      why->data_bytes);
 }
 
 /* The largest history gives way, so that a busy directory does not wipe out that of a quiet one. */
@@ -126,6 +134,12 @@ enum admission_verdict admission_judge(struct admission *a, struct blob *command
             return compact(a, why);
         command_mark_memory_full(command); /* only its own change does not fit */
         why->needed_bytes = data_bytes;
+    } else if (lacks_room && data_bytes <= worker_room_bytes(why) &&
+               state_machine_works_on_jobs(&c)) {
+        if (why->needed_bytes > data_bytes)
+            command_mark_memory_full(command);
+        why->needed_bytes = data_bytes;
+        room_bytes = worker_room_bytes(why);
     } else if (lacks_room) {
         atomic_fetch_add(&env->memory->refused_writes, 1);
         log_seldom(LOG_WARN, "memory.full", LOG_MEMBER("member", why->member),

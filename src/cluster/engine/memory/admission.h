@@ -1,6 +1,7 @@
 /* Admission: the leader decides about each write before it logs it.
  *
- *   refuse   it would grow the data beyond what the member with the least room can hold
+ *   refuse   it would grow the data beyond what the member with the least room can hold. Only
+ *            the workers of queues get a little more
  *   compact  kept history is in its way: it waits for a command that drops the oldest changes
  *   wait     too much is on its way, or a snapshot is behind. A trickle of small writes still
  *            passes, so that leases and leader keys survive

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "cluster/engine/parts_priv.h"
 #include "data/codec/command.h"
+#include "data/codec/txn.h"
 #include "data/store/history/past_rules.h"
 
 #include <stdio.h>
@@ -112,6 +113,39 @@ TEST(admission_lets_a_full_member_replace_and_delete)
     ck_assert_int_eq(run(put("/a", 60 * KIB)), V2_OK);
     ck_assert_int_eq(run(delete), V2_OK);
     ck_assert_int_eq(run(put("/b", 60 * KIB)), V2_OK);
+}
+
+#define NAME "00000000000000000001"
+
+/* A transaction deletes one key, unless that is NULL, and writes two. */
+static const struct {
+    const char *deleted, *written[2];
+    size_t value_bytes;
+    enum admission_verdict verdict;
+} job_writes[] = {
+    {NULL, {"/q/_copse-claim-" NAME, "/q/_copse-attempt-" NAME}, 100, ADMISSION_ACCEPT},
+    {"/q/" NAME, {"/q/failed/" NAME, "/q/failed/_copse-reason-" NAME}, 100, ADMISSION_ACCEPT},
+    {NULL, {"/q/_copse-claim-" NAME, "/q/_copse-attempt-" NAME}, 9 * KIB, ADMISSION_REFUSE},
+    {NULL, {"/r/" NAME, "/r/_copse-claim-" NAME}, 100, ADMISSION_REFUSE},
+    {"/q/" NAME, {"/q/result", "/q/_copse-claim-" NAME}, 100, ADMISSION_REFUSE},
+    {NULL, {"/q/_copse-id-a-" NAME, "/q/_copse-claim-" NAME}, 100, ADMISSION_REFUSE},
+};
+
+TEST(admission_gives_only_workers_some_room_in_a_full_store, .times = CP_COUNT(job_writes))
+{
+    SCOPED(txn) t = {0};
+    SCOPED(buf) packed = {0};
+    ck_assert_int_eq(run(put("/a", MIB)), V2_OK);
+    ck_assert_int_eq(run(put("/q/" NAME, 1)), V2_OK);
+    leave_room(0);
+    if (job_writes[_i].deleted != NULL)
+        txn_list_add(&t.then)->op =
+            (struct store_op){OP_DELETE, .path = span_of(job_writes[_i].deleted)};
+    for (size_t i = 0; i < 2; i++)
+        txn_list_add(&t.then)->op = put(job_writes[_i].written[i], job_writes[_i].value_bytes).op;
+    struct command c = {.kind = txn_pack(&packed, &t)};
+    c.txn = buf_as_span(&packed);
+    ck_assert_int_eq(judge(c, 0), job_writes[_i].verdict);
 }
 
 TEST(admission_refuses_a_write_whose_copies_do_not_fit)
