@@ -6,7 +6,7 @@ import sys
 
 from lib.harness import run, wait_for
 from lib.member import Member
-from system.pop.helpers.queues import add, claim_of, hold, listed, nodes, numbers, refusal, take, values
+from system.pop.helpers.queues import add, append, claim_of, hold, listed, nodes, numbers, refusal, take, values
 
 QUEUE = "/app/q"
 MONTH_S = 2592000
@@ -22,6 +22,18 @@ def test_the_undo_of_a_large_queue_keeps_all_delays():
             m.ctl("rm", "-r", queue)
             m.ctl("rollback", *options, queue)
             assert numbers(m, queue) == [0, 0, size * batches, 0]
+
+
+def test_import_writes_each_delay_before_its_job_and_each_note_after_it():
+    with Member() as m:
+        m.ask("POST", "/v2/txn", {"then": [append("x", delay=MONTH_S, id=str(number)) for number in range(200)]})
+        exported = m.ctl("export", "--hidden", "/q").stdout
+        m.ctl("rm", "-r", "/q")
+        m.ctl("import", input=exported)
+        indexes = {kind: [node["createdIndex"] for node in nodes(m) if node["key"].startswith("/q/" + kind)]
+                   for kind in ("_copse-claim", "0", "_copse-attempt", "_copse-id")}
+        claims, jobs, notes, ids = indexes.values()
+        assert [len(each) for each in indexes.values()] == [200] * 4 and max(claims) < min(jobs) and max(jobs) < min(notes + ids)
 
 
 def test_jobs_go_back_only_if_the_caller_says_so():
