@@ -36,6 +36,20 @@ def test_import_writes_each_delay_before_its_job_and_each_note_after_it():
         assert [len(each) for each in indexes.values()] == [200] * 4 and max(claims) < min(jobs) and max(jobs) < min(notes + ids)
 
 
+def test_the_undo_of_a_move_removes_the_new_queue_unless_that_is_in_use():
+    for later in None, "new", "timed&ttl=600":
+        with Member() as m:
+            add(m, "tried&jobId=1", "delayed&delay=600", queue="/old/q")
+            m.ask("PUT", hold(m, queue="/old/q")[1], "delay=0&reason=why")
+            m.ctl("mv", "/old", "/new")
+            index = m.index()
+            if later is not None:
+                add(m, later, queue="/new/q")
+            m.ctl("rollback", "--change", str(index), "/")
+            assert numbers(m, "/old/q") == [1, 0, 1, 0]
+            assert m.node("/new") is None if later is None else numbers(m, "/new/q") == [1, 0, 0, 0]
+
+
 def test_jobs_go_back_only_if_the_caller_says_so():
     for happen in lambda m: take(m, queue=QUEUE), lambda m: add(m, "bob", queue=QUEUE):
         with Member() as m:
