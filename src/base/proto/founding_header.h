@@ -9,7 +9,7 @@
 #define FOUNDING_HEADER "X-Copse-Founding-Id"
 /* A printf format for the whole line, without its end. */
 #define FOUNDING_HEADER_LINE FOUNDING_HEADER ": %016" PRIx64
-/* The cause of error 101 for a request whose header names another store. */
+/* The cause of error 101 for a request whose header names another store. Clients compare it. */
 #define FOUNDING_REFUSAL                                                                           \
     "this lock, lease or job belongs to a store that has been wiped or restored since"
 
