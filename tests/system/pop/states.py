@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # suites: address release
 """The jobs of one state can be listed and scraped, and one job can be made to wait now."""
+import json
 import os
 import sys
 
 from lib.harness import run
-from lib.member import Member
+from lib.member import Member, environment
 from system.pop.helpers.queues import HOUR, add, append, hold, listed, numbers, refusal, take
 
 STATES = "waiting", "running", "delayed", "failed"
@@ -82,6 +83,28 @@ def test_one_delayed_or_failed_job_waits_and_no_other():
             assert refusal(retry(m, key)) == (400, 209), key
         assert numbers(m) == [1, 2, 2, 2]
         assert m.ask("PUT", "/v2/pop/q", "retry=true").json["blocked"] == failed[2]
+
+
+def test_the_command_lists_one_state_and_retries_one_job():
+    with Member() as m:
+        failed = [fail(m, value) for value in "abc"]
+        delayed = add(m, "d&delay=3600")
+        assert m.ctl("queue", "--state", "failed", "/q").stdout == "".join(key + "\tfailed\t0\t-\t-\twhy\n" for key in failed)
+        assert json.loads(m.ctl("-o", "json", "queue", "-l", "--state", "delayed", "/q").stdout)["preview"] == "d"
+        for words in ["--state", "done"], ["--state", ""], ["--state", "failed", "--age"], ["--retry-job", ""], ["--retry-job", "true"]:
+            m.ctl("queue", *words, "/q", status=1)
+        m.ctl("queue", "--retry-job", delayed, "/q", status=1, env=environment(COPSE_FENCE="/lock@1"))
+        m.ctl("queue", "--retry-job", delayed, "/other", status=4)
+        assert [m.ctl("queue", "--retry-job", key, "q/").stdout for key in (delayed, failed[0][1:])] == ["", ""]
+        assert numbers(m) == [2, 0, 0, 2]
+
+        in_the_way = failed[1].replace("/failed", "")
+        m.put(in_the_way, "has that name")
+        assert "if it is a copy" in m.ctl("queue", "--retry-job", failed[1], "/q", status=4).stderr
+        done = m.ctl("queue", "--retry-failed", "/q", status=4)
+        assert failed[1] in done.stderr and done.stdout == "waiting 4\nrunning 0\ndelayed 0\nfailed 1\n"
+        m.ctl("rm", in_the_way)
+        assert m.ctl("queue", "--retry-failed", "/q").stdout.endswith("failed 0\n")
 
 
 def test_prometheus_gets_the_numbers():
