@@ -2,14 +2,17 @@
 # suites: address release
 """A job with an id is added once, and a transaction with its receipt happens once."""
 import concurrent.futures
+import json
 import os
 import sys
 
 from lib import quick_passwords
 from lib.harness import run, wait_for
 from lib.member import Member, NamedEtcd
-from system.pop.helpers.queues import HOUR, add, append, hold, nodes, numbers, refusal, run_out, take, values
+from system.ctl.helpers.meddler import HANG_UP, LOST, Stepper
+from system.pop.helpers.queues import HOUR, add, append, hold, listed, nodes, numbers, refusal, run_out, take, values
 
+TXN = "POST /v2/txn"
 COUNT = {"action": "incr", "key": "/n", "value": "1"}
 
 
@@ -74,6 +77,26 @@ def test_a_known_id_skips_only_its_append_in_either_list():
                 assert results.pop(place) == duplicate_of(key) and [r["node"]["key"][:2] for r in results] == ["/r", "/n"]
         assert txn(m, append("second", id="1")).json == {"succeeded": True, "results": [duplicate_of(key)]}
         assert (values(m), numbers(m, "/r"), m.get("/n")) == (["first"], [0, 0, 3, 0], "6")
+
+
+def test_mk_retries_after_a_lost_response_only_with_an_id():
+    with Member() as m, Stepper(m) as gateway:
+        words = "mk", "--in-order", "--id", "order-1", "/q", "tea"
+        gateway.before(TXN, LOST).before(TXN, (500,)).ctl(*words)
+        (job,) = listed(m)
+        again = m.ctl(*words)
+        assert (again.stdout, m.ctl(*words, "-q").stderr) == ("", "") and job["key"] in again.stderr
+        assert json.loads(m.ctl("-o", "json", *words).stdout)["node"]["key"] == job["key"]
+        assert m.ctl("mk", "--in-order", "--id=2", "--window", "720h", "--delay", "1h", "q/", "new").stdout == "new\n"
+        gateway.before("POST /v2/keys", LOST).ctl("mk", "--in-order", "/q", "plain", status=4)
+        refused = gateway.before(TXN, LOST).before(TXN, (400, '{"errorCode":209}')).ctl(*words, status=4)
+        assert "may have been added" in refused.stderr and values(m) == ["tea", "new", "plain", "delayed"]
+
+        gateway.steps += [(TXN, HANG_UP)] * 1000  # the retries end before the id is forgotten
+        assert "may have been added" in m.ctl("--endpoints", gateway.url, *words, "--window", "1", status=4).stderr
+        for options in (["--id", "1"], ["--in-order", "--id", ""], ["--in-order", "--id", "i" * 256], ["--in-order", "--window", "5"],
+                        ["--in-order", "--id", "1", "--window", "0"], ["--in-order", "--id", "1", "--window", "721h"]):
+            m.ctl("mk", *options, "/r", "x", status=1)
 
 
 def test_mistakes_with_ids_add_nothing():
@@ -148,6 +171,8 @@ def test_a_transaction_that_fails_leaves_the_job_to_its_worker():
         for text in ("", key, receipt.partition("&")[0], receipt + "&ttl=5", receipt.replace("/q/", "/q/../q/"), 5,
                      receipt.replace(os.path.basename(key), "k"), receipt.replace("/q/", "/"), receipt.replace("/q/", "/%zz/")):
             assert refusal(txn(m, COUNT, receipt=text)) == (400, 209), text
+        trial = {"if": [{"key": "/k", "treeIndex": 0}], "then": [{"action": "set", "key": "/k", "value": ""}], "receipt": receipt}
+        assert "receipt" in m.ask("POST", "/v2/trials", trial).json["cause"]
         assert m.node("/n") is None and numbers(m) == [0, 1, 0, 0]
         assert txn(m, COUNT, receipt=receipt, **{"if": conditions[1:]}).status == 200
 
@@ -158,6 +183,7 @@ def test_the_refusal_of_a_misshapen_transaction_shows_one_that_works():
             m.put("/a", "1")
             detail = m.ask("POST", "/v2/txn", body).json["detail"]
             assert m.ask("POST", "/v2/txn", detail[detail.index("{"):detail.rindex("}") + 1].encode()).json["succeeded"]
+        assert detail in m.ctl("txn", input='{"ops":[]}', status=4).stderr
         assert "detail" not in txn(m, append("x", delay=10**9)).json
 
 
