@@ -46,6 +46,7 @@ struct take {
     /* For the response: */
     struct buf body; /* the job's value, or its JSON without the end */
     bool is_raw;
+    uint64_t job_ttl_s;              /* 0: the job does not expire */
     uint64_t attempt;                /* 0: the job is removed, and has no receipt */
     uint64_t job_index, claim_index; /* of the receipt; 0: the write makes the claim */
 };
@@ -115,6 +116,8 @@ static void add_receipt(const struct take *take, struct api_reply *out)
     buf_lit(&out->headers, "X-Copse-Attempt: ");
     buf_u64(&out->headers, take->attempt);
     buf_lit(&out->headers, "\r\n");
+    if (take->is_raw && take->job_ttl_s > 0)
+        api_add_ttl(out, (int64_t)take->job_ttl_s);
     if (take->is_raw)
         return;
     buf_lit(&out->body, ",\"attempt\":");
@@ -160,6 +163,7 @@ static struct api_write *propose_with_job(const struct api_call *call, const str
     buf_span(&take->key, job->key);
     take->job_index = job->node->modified;
     take->is_raw = p->is_raw;
+    take->job_ttl_s = job->ttl_s;
     if (p->is_raw) {
         buf_span(&take->body, node_value(job->node));
         return write;
