@@ -65,6 +65,8 @@ ROWS = [
     Row("CopseFewDescriptors", {'copse_build_info{job="etcd"}': "1x19", 'process_open_fds{job="etcd"}': "80x9 81x9",
                                 'process_max_fds{job="etcd"}': "100x19",
                                 'process_open_fds{job="node"}': "99x19", 'process_max_fds{job="node"}': "100x19"}, fires=[15], silent=[9, 14]),
+    Row("CopseQueueSlow", {'copse_queue_age_seconds{queue="/q",instance="%s"}' % name: "600x9 601x9 0" for name in "ab"},
+        fires=[15], silent=[9, 14, 20]),
     Row("CopseMachineNotCurrent", {'copse_rollout_machine_current{machine="web1"}': "1 0x13 1x5"}, fires=[11], silent=[10, 15]),
     Row("CopseMachineNotCurrent", {'copse_rollout_machine_current{machine="web1"}': "0x20 stale"}, fires=[20], silent=[21]),
     Row("CopseRolloutStale", {"copse_rollout_timestamp_seconds": "0+60x20 1200x20"}, fires=[26], silent=[25]),

@@ -176,7 +176,8 @@ def test_contrib_names_what_is_there():
         s.ctl("set", "/web", "1")
         s.ctl("pull", "--report", "/status/web1", "/web", os.path.join(s.dir, "dest"))
         of_machines = s.ctl("rollout", "--metrics").stdout
-        names = {name for name, _ in samples} | set(re.findall(r"^\w+", of_machines, re.M))
+        of_queue = s.ask("GET", "/v2/pop/jobs?metrics=true").text
+        names = {name for name, _ in samples} | set(re.findall(r"^\w+", of_machines + of_queue, re.M))
         with open(os.path.join(CONTRIB, "grafana", "copse.json")) as f:
             dashboard = json.load(f)
         texts = [t["expr"] for p in dashboard["panels"] for t in p.get("targets", [])]
@@ -187,7 +188,7 @@ def test_contrib_names_what_is_there():
         assert len(used) > 20, used
         assert not used - names, "not there: %s" % sorted(used - names)
         if shutil.which("promtool"):
-            subprocess.run(["promtool", "check", "metrics"], input=body, text=True, check=True)
+            subprocess.run(["promtool", "check", "metrics"], input=body + of_queue, text=True, check=True)
             subprocess.run(["promtool", "check", "rules", rules], check=True, stdout=subprocess.DEVNULL)
 
 
@@ -200,7 +201,8 @@ def test_each_metric_of_the_source_has_a_help_line():
         secure = Member(*certificate)
         secure.flags += ["--listen-client-urls", "%s,https://127.0.0.1:%d" % (secure.url, free_port())]
         with secure, Proxy(of=g.all) as proxy:
-            pages = [secure.ask("GET", "/metrics").text, proxy.ask("GET", "/metrics").text, secure.ctl("rollout", "--metrics").stdout]
+            pages = [secure.ask("GET", "/metrics").text, proxy.ask("GET", "/metrics").text, secure.ctl("rollout", "--metrics").stdout,
+                     proxy.ask("GET", "/v2/pop/jobs?metrics=true").text]
         pages.append(wait_for(lambda: next((t for m in g.all if "copse_follower_" in (t := m.ask("GET", "/metrics").text)), None), "no leader"))
     explained = set(re.findall(r"^# HELP (\w+) \w.* \S+\.$", "".join(pages), re.M))
     assert not explained ^ metrics_in_source()
