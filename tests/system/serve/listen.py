@@ -1,12 +1,18 @@
 #!/usr/bin/env python3
 # suites: address
 """Addresses to listen on: both families behind a wildcard, and URLs that meet."""
+import os
+import pathlib
+import re
 import shutil
 import socket
 import sys
+import tempfile
 
-from lib.harness import PATIENCE_S, Skipped, head_of, run
-from lib.member import Member
+from lib.background import Background
+from lib.client import Client
+from lib.harness import PATIENCE_S, Skipped, head_of, run, wait_for
+from lib.member import Member, copse, environment
 from lib.ports import free_port
 
 
@@ -71,6 +77,27 @@ def test_the_same_address_twice_is_one():
     peer = "http://127.0.0.1:%d" % free_port()
     with Member("--listen-peer-urls", peer + "," + peer) as s:
         s.put("/a")
+
+
+def test_port_0_is_a_free_one_for_a_server_without_other_members():
+    with tempfile.TemporaryDirectory() as top:
+        url_file = pathlib.Path(top, "url")
+        words = "serve", "--data-dir", top + "/data", "--url-file", str(url_file), "--address"
+        for start in range(2):  # the second has other ports than its data names
+            with Background([os.environ["COPSE"], *words, "127.0.0.1:0"], env=environment()) as server:
+                server.says("server.serving")
+                client = Client(wait_for(lambda: url_file.exists() and url_file.read_text("ascii").strip(), "no URL is written"))
+                client.insist("/k", str(start))
+                wait_for(lambda client=client: client.read("/v2/members")["members"][0]["clientURLs"] == [client.url], "another URL")
+                assert client.url in server.text()
+                server.terminate()
+                assert server.ended() == 0
+            url_file.unlink(missing_ok=True)
+        for more in ["127.0.0.1:0:2380"], ["127.0.0.1:2379:0"], ["127.0.0.1:0", "--join", "127.0.0.1:1"]:
+            status, said = copse(*words, *more)
+            assert status == 2 and "ports go from" in said, more
+    with Member("--listen-metrics-urls", "http://127.0.0.1:0") as s:
+        assert answers(int(re.search(r"listen.free_port .* port=(\d+)", s.log())[1]), "127.0.0.1")
 
 
 def test_what_cannot_work_is_named():
