@@ -17,7 +17,7 @@ TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8",
 POLICY = {"default-src 'none'", "script-src 'self'", "style-src 'self'", "img-src 'self'", "connect-src 'self'",
           "base-uri 'none'", "form-action 'none'", "frame-ancestors 'none'", "require-trusted-types-for 'script'",
           "trusted-types 'none'"}
-BYTES_MAX = 224 * 1024
+BYTES_MAX = 256 * 1024
 
 
 def source(name):
