@@ -5,7 +5,7 @@ import sys
 
 from lib.member import Member
 from system.ui.browser import CTRL
-from system.ui.helpers.tab import Tab, look_at, main, put, retype, says, settle, sign_in, undo
+from system.ui.helpers.tab import Tab, look_at, main, put, retype, says, settle, show_values, sign_in, undo
 
 ENDED = "The login of ann has ended. Log in again."
 
@@ -134,6 +134,31 @@ def test_refusals_have_plain_words():
             page.press("Enter", CTRL)
             page.click("dialog button.cancel")
             assert settle(page) == "Not saved. Guests have no permission for this. Log in first."
+
+
+def test_the_tree_has_no_key_that_may_only_be_written():
+    with Member() as server:
+        put(server, "/pub/k", "public")
+        server.enable_accounts(ann=(["/pub/*"], ["/pub/*", "/wo/*"]))
+        with Tab(server) as page:
+            log_in(page, "ann")
+            page.wait("location.hash === '#/pub' && !document.getElementById('live').hidden")
+            show_values(page)
+            page.click("#new-key")
+            retype(page, "textarea", "old")
+            retype(page, "input.name", "/wo/a")
+            page.press("Enter", CTRL)
+            assert settle(page).startswith("Saved.")
+            for key in "/wo/b", "/pub/new":
+                retype(page, "input.name", key)
+                page.press("Enter", CTRL)
+                server.has(key, "old")
+                settle(page)
+            put(server, "/wo/a", "new")
+            assert server.ask("DELETE", "/v2/keys/wo/b").status == 200
+            put(server, "/pub/k", "later")
+            says(page, "#rows", "later")
+            assert page.run("document.getElementById('rows').textContent") == "pub/klaternewold"
 
 
 if __name__ == "__main__":
