@@ -161,5 +161,25 @@ def test_the_tree_has_no_key_that_may_only_be_written():
             assert page.run("document.getElementById('rows').textContent") == "pub/klaternewold"
 
 
+def test_only_a_refused_write_asks_a_user_for_another_login_and_says_why():
+    with Member() as server:
+        put(server, "/secret/k", "1")
+        server.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        with Tab(server) as page:
+            page.wait_text("Log in to this server.")
+            page.run("void import('./base.js').then(base => base.json('/v2/keys/secret/k')).catch(error => { window.refusal = error.message; })")
+            log_in(page, "ann")
+            page.wait("window.refusal || !!document.querySelector('dialog')")
+            assert page.run("window.refusal") == "ann is logged in, but lacks permission to read /secret/k"
+            page.wait("location.hash === '#/app' && !document.querySelector('dialog')")
+            page.click("#new-key")
+            retype(page, "input.name", "/other")
+            page.press("Enter", CTRL)
+            says(page, "dialog", "ann is logged in, but lacks permission to write /other. Log in as a user who has the permission.")
+            look_at(page, "refusal")
+            sign_in(page, "root", "rootpw")
+            server.has("/other", "")
+
+
 if __name__ == "__main__":
     sys.exit(main())

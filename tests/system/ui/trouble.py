@@ -460,7 +460,7 @@ def test_users_see_what_they_may():
             page.wait("document.activeElement.value === '/app/'")
             page.type("more")
             page.click("button.main")
-            page.wait_text("alice may not do this.")
+            page.wait_text("alice is logged in, but lacks permission to write /app/more.")
             sign_in(page, "root", "pw")
             page.wait("location.hash === '#/app/more'")
             assert not page.run("document.cookie + JSON.stringify({...localStorage, ...sessionStorage})").strip("{}")
