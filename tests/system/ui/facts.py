@@ -224,5 +224,36 @@ def test_a_server_named_etcd_has_a_panel_and_an_order():
             assert server.get("/app/a") == "2"
 
 
+def test_a_typed_ttl_replaces_that_of_a_later_write_only_with_consent():
+    def save_with(typed, *meanwhile):
+        page.wait("import('./tree.js').then(tree => tree.find('/k')?.modified === %d)" % server.node("/k")["modifiedIndex"])
+        page.click("button.edit")
+        retype(page, "input.time", typed)
+        if meanwhile:
+            server.ctl(*meanwhile)
+        page.press("Enter", CTRL)
+
+    with Member() as server:
+        put(server, "/k", "v", ttl=600)
+        with Tab(server, "#/k") as page:
+            save_with("2h")
+            assert settle(page) is None and server.node("/k")["ttl"] > 3600
+            save_with("5h", "set", "/k", "v")
+            says(page, "dialog", "Somebody has written /k while you were editing, and it now never expires. If you save, it expires in 5 h.")
+            look_at(page, "ttl-question")
+            page.activate("dialog .cancel")
+            assert settle(page) == "Not saved. The key still never expires." and "ttl" not in server.node("/k")
+            page.activate(".editor button.main")
+            says(page, "dialog", "it now never expires")
+            put(server, "/k", "v", ttl=600)
+            page.activate("dialog .danger")
+            says(page, "dialog", "it now expires in")
+            put(server, "/k", "v", ttl=600)  # a heartbeat
+            page.activate("dialog .danger")
+            assert settle(page) is None and server.node("/k")["ttl"] > 4 * 3600
+            save_with("never", "set", "/k", "v")
+            assert settle(page) is None and "ttl" not in server.node("/k")
+
+
 if __name__ == "__main__":
     sys.exit(main())

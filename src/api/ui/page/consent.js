@@ -1,5 +1,5 @@
 /* Consent has its own button, and covers only what was shown. */
-import {ask, count, el, isSame, readValue} from './base.js';
+import {ask, count, el, isSame, readValue, timeText} from './base.js';
 import {readable, settleRights} from './rights.js';
 import {readFacts} from './tree.js';
 
@@ -26,6 +26,22 @@ export async function writeIfUnchanged(key, seen, write) {
 		if (!readable(key)) throw new Error(`${now ? 'Somebody has changed this key' : 'This key already exists'}, and you may not read it. To replace it, use copse set.`);
 		return writeIfUnchanged(key, seen, write); // somebody was faster
 	});
+}
+
+const lifeText = seconds => (seconds ? `expires in ${timeText(seconds)}` : 'never expires');
+
+/* Returns a check for a write that gives KEY a TTL of SECONDS, or none. The user has seen the TTL of the write SEEN_INDEX, if of any.
+ * A later write may have changed nothing but the TTL, so the indexes decide. The consent outlasts further heartbeats. */
+export function newTtlCheck(key, seenIndex) {
+	let shown; // the facts that the user has agreed to replace
+	return async (facts, seconds) => {
+		const isAgreed = shown && Boolean(shown.ttl) === Boolean(facts.ttl);
+		if (!seenIndex || facts.modifiedIndex === seenIndex || isAgreed || (!facts.ttl && !seconds)) return;
+		const question = `Somebody has written ${key} while you were editing, and it now ${lifeText(facts.ttl)}. ` +
+			`If you save, it ${lifeText(seconds)}.`;
+		if (!await confirmed(question, 'Save anyway')) throw new Error(`The key still ${lifeText(facts.ttl)}.`);
+		shown = facts;
+	};
 }
 
 /* SEEN is a result of readFacts. The tree index would also change with each heartbeat. */
