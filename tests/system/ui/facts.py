@@ -255,5 +255,28 @@ def test_a_typed_ttl_replaces_that_of_a_later_write_only_with_consent():
             assert settle(page) is None and "ttl" not in server.node("/k")
 
 
+def test_a_key_expires_with_its_directory():
+    field = "document.querySelector('input.time')?.placeholder === %r"
+    with Member() as server:
+        for key, ttl in ("/a/brief/d/k", {}), ("/a/brief/sooner", {"ttl": 3000}), ("/a/brief/later", {"ttl": 90000}), ("/lasting/k", {}):
+            put(server, key, "1", **ttl)
+        server.ctl("updatedir", "--ttl", "5h", "/a/brief")
+        with Tab(server, "#/lasting/k") as page:
+            page.click("#new-key")
+            page.wait(field % "never")
+            retype(page, "input.name", "/a/brief/new")
+            says(page, ".editor", "The directory /a/brief expires in ")
+            for key, has_own in ("/a/brief/sooner", True), ("/a/brief/later", False), ("/a/brief/d/k", False):
+                go(page, key)
+                says(page, ".heading h1", key)
+                assert page.wait("document.querySelector('.expiry').textContent").endswith(", with the directory /a/brief") != has_own
+            page.click("button.edit")
+            page.wait(field % "with directory")
+            look_at(page, "directory-ttl")
+            server.ctl("updatedir", "/a/brief")
+            page.wait(field % "never")
+            assert "and this key with it" not in page.text()
+
+
 if __name__ == "__main__":
     sys.exit(main())
