@@ -6,7 +6,7 @@ import sys
 
 from lib.member import Member
 from system.ui.browser import CTRL
-from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, settle, sign_in, undo
+from system.ui.helpers.tab import Tab, go, look_at, main, put, retype, says, settle, sign_in, undo
 
 DOTS = "[...document.querySelectorAll(%r)].map(e => getComputedStyle(e, '::after').content.includes('•'))"
 SWITCHES = "[...document.querySelectorAll('.values-switch')].filter(e => e.checkVisibility()).map(e => e.textContent)"
@@ -223,6 +223,22 @@ def test_a_phone_offers_the_value_of_the_only_readable_key():
             page.look(375)
             page.click("#panel .values-switch")
             assert (secrets(page), page.run(SWITCHES)) == ("a", ["Hide values"])
+
+
+def test_a_new_key_does_not_uncover_one_of_the_same_name():
+    with Member() as server:
+        put(server, "/password", "hunter2")
+        with Tab(server, "#new") as page:
+            retype(page, "input.name", "/password")
+            retype(page, "textarea", "mine")
+            page.activate(".editor button.main")
+            assert settle(page) == "Not saved. This key already exists. Overwrite replaces its value." and "hunter2" not in page.text()
+            look_at(page, "exists")
+            page.click(".offer .values-switch")
+            says(page, ".effect", "- hunter2")
+            says(page, ".sides pre", "hunter2")
+            page.click("button.overwrite")
+            server.has("/password", "mine")
 
 
 if __name__ == "__main__":
