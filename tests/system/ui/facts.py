@@ -278,5 +278,17 @@ def test_a_key_expires_with_its_directory():
             assert "and this key with it" not in page.text()
 
 
+def test_rename_says_that_the_version_begins_again():
+    with Member() as server:
+        for value in "12":
+            put(server, "/d/k", value)
+        with Tab(server, "#/d") as page:
+            page.click("button.rename")
+            says(page, "dialog", "Each key in it begins again at version 1, and its last write is then this rename.")
+            retype(page, "dialog input", "/e")
+            page.press("Enter")
+            assert settle(page) is None and server.node("/e/k?facts")["version"] == 1
+
+
 if __name__ == "__main__":
     sys.exit(main())
