@@ -387,7 +387,7 @@ def test_filter_finds_values():
 
 def test_filter_finds_paths_and_pasted_words():
     with Member() as server:
-        for key, value in ("/app/log", "/var/log/app"), ("/app/motd", "good morning"), ("/db/host", "db1"):
+        for key, value in ("/app/log", "/var/log/app"), ("/app/mo", ""), ("/app/motd", "good morning"), ("/db/host", "db1"):
             put(server, key, value)
         with Tab(server) as page:
             page.wait_text("db/")
@@ -396,8 +396,15 @@ def test_filter_finds_paths_and_pasted_words():
                                ("good m", "app/,motdgood morning"), (" /var/log/app ", "app/,log/var/log/app")):
                 find(page, text, rows)
             page.press("Enter")
-            page.wait_text("There is no such key.")
-            assert page.run("document.getElementById('rows').textContent") == "app/log/var/log/app"
+            page.wait("document.querySelector('#panel h1')?.textContent === '/app/log'")
+            assert page.run("document.getElementById('rows').textContent") == "app/log/var/log/app" and "/var/log" not in page.text()
+            server.ctl("rm", "/app/mo")
+            for missing, rows in ("/app/mo", "app/,motdgood morning"), ("/nowhere", ""):
+                page.click("#filter")
+                find(page, missing, rows)
+                page.press("Enter")
+                page.wait("document.querySelector('#panel h1')?.textContent === %r" % missing)
+                page.wait_text("There is no such key.")
             page.click("#filter")
             find(page, " /db/host", "db/,hostdb1")
             page.press("Enter")
