@@ -12,7 +12,7 @@ import sys
 import threading
 
 from system.ui.browser import CTRL
-from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, settle, show_short_lived, sign_in
+from system.ui.helpers.tab import CONFIG, Tab, fill, go, look_at, main, put, retype, says, settle, show_short_lived, sign_in
 
 from lib.harness import wait_for
 from lib.member import Member
@@ -554,6 +554,22 @@ def make_picture():
             page.wait_text("This member remembers changes")
             page.wait("!document.getElementById('live').hidden && !document.getAnimations().length && !document.querySelector('.unchecked')")
             page.picture(sys.argv[2])
+
+
+def test_a_deletion_is_confirmed_with_the_name_or_the_path():
+    with Member() as server, Tab(server) as page:
+        for key, typed in ("/p3", "/p3"), ("/a/p4", "/a/p4/"), ("/a/p5", "p5/"):
+            put(server, key + "/k", "1")
+            go(page, key)
+            says(page, ".heading h1", key)
+            page.click("button.danger")
+            for wrong in "/", "/b" + key:
+                retype(page, "dialog input", wrong)
+                page.press("Enter")
+                assert settle(page).startswith("This is not p") and server.node(key)
+            retype(page, "dialog input", typed)
+            page.press("Enter")
+            assert settle(page) is None and server.node(key) is None
 
 
 if __name__ == "__main__":
