@@ -572,6 +572,22 @@ def test_a_deletion_is_confirmed_with_the_name_or_the_path():
             assert settle(page) is None and server.node(key) is None
 
 
+def test_the_directories_in_a_title_are_links():
+    with Member() as server:
+        put(server, "/a/50% #1/k", "1")
+        with Tab(server, "#/a/50%25%20%231/gone") as page:
+            for title, links in ("/a/50% #1/gone", "/,a/,50% #1/"), ("/a/50% #1/", "/,a/"), ("/a/", "/"):
+                page.wait("document.querySelector('#panel h1')?.textContent === %r" % title)
+                assert page.run("[...document.querySelectorAll('#panel h1 a')].map(e => e.textContent).join()") == links
+                page.click("#panel h1 a:last-of-type")
+            says(page, "#panel h1", "Keys")
+            go(page, "/a/50%25%20%231/k")
+            says(page, ".heading h1", "/a/50% #1/k")
+            look_at(page, "title")
+            page.click("#panel h1 a:nth-of-type(2)")
+            page.wait("location.hash === '#/a'")
+
+
 if __name__ == "__main__":
     if sys.argv[1:2] == ["--picture"]:
         sys.exit(main([make_picture], []))
