@@ -4,6 +4,7 @@
 import sys
 
 from lib.member import Member
+from system.ui.helpers.machine_reports import report, store
 from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, undo
 
 HOUR = 3600
@@ -202,6 +203,23 @@ def test_a_change_that_was_too_large_for_its_rule_is_named():
             around = "(e => [e.previousSibling, e.nextSibling].map(t => t.querySelector('.name').textContent))(document.querySelector('.missing'))"
             assert page.run(around) == ["created /app/after", "created /app/before"]
             look_at(page, "missing")
+
+
+def test_an_undo_names_the_machines_that_pull_what_it_changes():
+    with Member() as server:
+        for key in "/app/site/conf", "/app/other":
+            put(server, key, "1")
+        store(server, {"web1": report(server, "/app/site"), "db1": report(server, "/app/db")})
+        for key in "/app/site/conf", "/app/other":
+            put(server, key, "2")
+        with Tab(server, "#/app") as page:
+            wait_for_checks(page, 4)
+            for button, position, is_pulled in ("undo", 0, False), ("undo", 1, True), ("restore", -1, True):
+                page.activate("button." + button, position)
+                text = page.wait("document.querySelector('dialog')?.innerText")
+                assert ("This is pulled by 1 machine: web1." in text) == ("pulled" in text) == is_pulled
+                page.press("Escape")
+                settle(page)
 
 
 if __name__ == "__main__":

@@ -6,6 +6,7 @@ import {fitContext} from './differences.js';
 import {readHoldersWarning} from './leases.js';
 import {valuesSwitch} from './masks.js';
 import {mayReadInside, mayWriteInside} from './rights.js';
+import {readPullersWarning} from './rollout.js';
 import {markPlace} from './running.js';
 import {isJob, isJobKey, isRemoval, isWithin, parentOf, withSlash} from './tree.js';
 import {needsCommand} from './whole_tree.js';
@@ -87,7 +88,7 @@ export async function rollBack(opened, key, {query, to, question, verb, undoesMo
 		path += '&jobs=true';
 		plan = await readPlan(path);
 	}
-	const workers = await readHoldersWarning(opened, pathsOf(key, plan));
+	const paths = pathsOf(key, plan), [workers, pullers] = await Promise.all([readHoldersWarning(opened, paths), readPullersWarning(paths)]);
 	if (!isStillHere()) return false;
 	const total = plan.written + plan.deleted, shown = plan.changes.slice(0, PREVIEW_CHANGES);
 	const message = el('input', {placeholder: 'Message (optional)', ariaLabel: 'Message', autofocus: true, hidden: total === 0});
@@ -104,7 +105,7 @@ export async function rollBack(opened, key, {query, to, question, verb, undoesMo
 	toggle?.addEventListener('click', () => fitContext(effects));
 	const answer = ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
 		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
-		el('p.ttl', warnOfPlan(plan, undoesMove)), workers,
+		el('p.ttl', warnOfPlan(plan, undoesMove)), workers, pullers,
 		toggle, effects,
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', describeSkipped(plan)),

@@ -30,10 +30,14 @@ export const rolloutSection = dir => refreshedSection(dir, async () => {
 
 let lastPullers = {};
 
-/* The machines that pull KEY, or a part of it. */
+/* The machines that pull one of KEYS, or a part of one. */
+async function readPullersOf(keys) {
+	const isTouched = input => keys.some(key => isWithin(key, input.key) || isWithin(input.key, key));
+	return rowsOf(mayHaveReports() && await readMachines(directory, {wanted: report => report && inputsOf(report).some(isTouched)}) || []);
+}
+
 async function readPullers(key) {
-	const pulls = report => report && inputsOf(report).some(input => isWithin(key, input.key) || isWithin(input.key, key));
-	const rows = rowsOf(mayHaveReports() && await readMachines(directory, {wanted: pulls}) || []);
+	const rows = await readPullersOf([key]);
 	lastPullers = {key, rows};
 	return rows;
 }
@@ -43,15 +47,20 @@ export const pullersSection = (key, isBrief) => refreshedSection('pullers', () =
 	rows => rows.length > 0 && [el('h2', `Pulled by ${count(rows.length, 'machine')}: `, ...tally(rows)),
 		...isBrief ? [] : drawTable(rows, PULLERS_SHOWN, directory)]);
 
+function namePullers(rows) {
+	const names = rows.slice(0, PULLERS_SHOWN).map(row => row.name).join(', ');
+	const rest = rows.length > PULLERS_SHOWN ? ` and ${rows.length - PULLERS_SHOWN} more` : '';
+	return rows.length > 0 ? `This is pulled by ${count(rows.length, 'machine')}: ${names}${rest}.` : '';
+}
+
 /* For a dialog that takes KEY away. The panel has usually read the machines, so the text is there before the user can confirm. */
 export function pullersWarning(key) {
 	const warning = el('p.ttl', {role: 'status'});
-	const draw = rows => {
-		const names = rows.slice(0, PULLERS_SHOWN).map(row => row.name).join(', ');
-		const rest = rows.length > PULLERS_SHOWN ? ` and ${rows.length - PULLERS_SHOWN} more` : '';
-		if (rows.length > 0) warning.textContent = `This is pulled by ${count(rows.length, 'machine')}: ${names}${rest}.`;
-	};
+	const draw = rows => { warning.textContent = namePullers(rows); };
 	if (lastPullers.key === key) draw(lastPullers.rows);
 	else readPullers(key).then(draw, () => {}); // as in the panel, reports that cannot be read are left out
 	return warning;
 }
+
+/* The same for a dialog that changes KEYS. */
+export const readPullersWarning = async keys => el('p.ttl', namePullers(await readPullersOf(keys).catch(() => [])));
