@@ -420,6 +420,27 @@ def test_an_unreadable_key_is_not_called_missing():
             shows(page, "1")
 
 
+def test_the_search_for_a_deletion_goes_on_after_20000_changes():
+    with Member() as server, Tab(server, "#members") as page:
+        assert server.ask("PUT", "/v2/history/").status == 201
+        for top, later in ("/at", 19999), ("/beyond", 20000):
+            put(server, top + "/gone", "1")
+            server.ctl("rm", top + "/gone")
+            for first in range(0, later, 4000):
+                then = [{"action": "set", "key": "%s/beats/%d" % (top, n), "value": "up"} for n in range(min(4000, later - first))]
+                assert server.ask("POST", "/v2/txn", {"then": then}).status == 200
+            for n in range(20):
+                put(server, top + "/beat", str(n))
+            go(page, top)
+            page.wait_text("changed %s/beat" % top)
+            page.activate("button.skip")
+            if top == "/beyond":
+                page.wait_text("No deletion was found in the 20,000 changes in between.")
+                page.activate("button.skip")
+            page.wait_text("deleted %s/gone" % top)
+            assert "No deletion" not in page.text()
+
+
 if __name__ == "__main__":
     quick_passwords.use()
     sys.exit(main())

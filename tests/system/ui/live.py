@@ -5,6 +5,7 @@ import pathlib
 import sys
 
 from lib.member import Member
+from system.pop.helpers import queues
 from system.ui.helpers.machine_reports import report, store
 from system.ui.helpers.tab import Tab, go, look_at, main, put, says, settle
 
@@ -176,6 +177,33 @@ def test_a_refreshed_ttl_is_shown():
                 assert server.ask("PUT", "/v2/keys/app/" + key, "refresh=true&prevExist=true&" + fields).status == 200
             page.wait("[...document.querySelectorAll('.row .ttl')].map(e => e.textContent.slice(0, 3)).join() === ',1 h,8 d,1 h,1 h'")
             says(page, ".expiry", "expires in 1 h")
+
+
+def test_one_click_finds_a_deletion_beside_a_heartbeat_a_lock_and_a_queue():
+    with Member() as server:
+        for key in "/app/db/host", "/app/port":
+            put(server, key, "1")
+        server.ctl("rm", "-r", "/app/db")
+        for n in range(15):
+            put(server, "/app/beat", str(n), ttl=3600)
+            put(server, "/app/lock", "", ttl=3600)
+            assert server.ask("DELETE", "/v2/keys/app/lock").status == 200
+            queues.add(server, "a", queue="/app/jobs")
+            queues.take(server, queue="/app/jobs")
+        with Tab(server, "#/app") as page:
+            page.activate("button.skip")
+            says(page, ".between + .transaction", "deleted /app/db/")
+            assert page.run(TRANSACTIONS) == 23 and not page.run("!!document.querySelector('.skip')")
+            page.run("document.querySelector('.between').scrollIntoView({block: 'center'})")
+            look_at(page, "found-deletion")
+            page.activate(".between + .transaction .undo")
+            page.activate("dialog button.main")
+            assert settle(page) is None and server.get("/app/db/host") == "1"
+            go(page, "/app/lock")
+            says(page, "#panel", "There is no such key.")
+            page.activate("button.skip")
+            says(page, ".note", "No deletion was found. The search leaves out")
+            assert page.run(TRANSACTIONS) == 20
 
 
 if __name__ == "__main__":

@@ -1,15 +1,17 @@
 /* The transactions in the history of a key. The newest page follows the server. Once the user has pressed or focused something in the list,
  * all that it shows at that moment stays too, and so do the older pages that they open. A busy key then leaves a gap between the two parts. */
-import {actionButton, el, parseResponse, readText, request, withRetry} from './base.js';
+import {actionButton, count, el, parseResponse, readText, request, withRetry} from './base.js';
 import {lasting, redraw} from './redraw.js';
-import {historyOf} from './rollback.js';
+import {historyOf, indexOf} from './rollback.js';
 import {checkOffers, newTransaction} from './transaction.js';
-import {isJobKey} from './tree.js';
+import {isJob, isJobKey, isRemoval} from './tree.js';
 
 const PAGE_CHANGES = 20;
+const SEARCH_PAGE_CHANGES = 2000;
+const SEARCHED_CHANGES = 20000; // by one click
 
-async function readChanges(key, limit, before) {
-	const response = await request(`${historyOf(key)}?hidden&limit=${limit}${before ? `&before=${before}` : ''}`, {quiet: true});
+async function readChanges(key, limit, before, moreQuery = '') {
+	const response = await request(`${historyOf(key)}?hidden&limit=${limit}${before ? `&before=${before}` : ''}${moreQuery}`, {quiet: true});
 	return {...parseResponse((await readText(response)).text), isForgotten: response.headers.has('X-Copse-Forgotten')};
 }
 
@@ -21,6 +23,23 @@ async function readPage(key, before) {
 	if (document.hidden) await new Promise(resolve => document.addEventListener('visibilitychange', resolve, {once: true})); // it asks nothing
 	const rest = await readChanges(key, 1, page.changes.at(-1).txn);
 	return {...page, more: rest.changes.length > 0, isForgotten: rest.isForgotten};
+}
+
+const isDeletion = change => isRemoval(change) && change.action !== 'expire';
+
+/* Looks for the newest change before index BEFORE that IS_WANTED. Returns it as `found`, if there is one, and the `first` change that it has read.
+ * If it gives up, `reached` is the last one. */
+async function searchChanges(key, before, isWanted) {
+	let first, reached;
+	for (let searched = 0; searched < SEARCHED_CHANGES;) {
+		const {changes} = await readChanges(key, SEARCH_PAGE_CHANGES, reached ? indexOf(reached) : before, '&keys');
+		const found = changes.find(isWanted);
+		first ??= changes[0];
+		if (found || changes.length === 0) return {first, found};
+		reached = changes.at(-1);
+		searched += changes.length;
+	}
+	return {first, reached};
 }
 
 /* A page may not call another server, so it can only lead the user there. */
@@ -39,7 +58,7 @@ export function newChangeList(key) {
 	let rules = [], others = [];
 	let missing = []; // the paths whose changes the server has dropped, each with the newest of those changes
 	let isForgotten = false; // as the page at the end of the list says
-	let saysEnd = false; // the user has asked for older changes in vain
+	let note = ''; // of the last request for older changes, if that was in vain
 
 	/* PAGE is all that the server has between its oldest change and index BEFORE. Returns its transactions. */
 	function add(page, before = Infinity) {
@@ -65,14 +84,33 @@ export function newChangeList(key) {
 		const page = await readPage(key, txn);
 		for (const transaction of add(page, txn)) transaction.isKept = true;
 		if (known.has(txn)) known.get(txn).next = page.changes[0]?.txn ?? 0;
-		saysEnd = page.changes.length === 0;
+		note = page.changes.length === 0 && 'There are no older changes.';
 		draw();
 		checkOffers();
 	}
 
-	function olderButton(txn, isGap) {
+	/* Goes on at the next deletion before TXN, and leaves a gap. Locks and queues delete all the time, and would stop it at once. */
+	async function skipToDeletion(txn) {
+		const listed = new Set([...known.values()].flatMap(({changes}) => changes.filter(isDeletion).map(({node}) => node.key)));
+		const {first, found, reached} = await searchChanges(key, txn,
+			change => isDeletion(change) && !listed.has(change.node.key) && !isJob(change.node.key) && !isJobKey(change.node.key));
+		const goal = found ?? reached;
+		if (goal) {
+			const before = (goal.last ?? indexOf(goal)) + 1;
+			for (const transaction of add(await readPage(key, before), before)) transaction.isKept = true;
+			if (known.has(txn)) known.get(txn).next = first.txn;
+		}
+		note = !found && `No deletion was found${reached ? ` in the ${count(SEARCHED_CHANGES, 'change')} in between` : ''}. ` +
+			'The search leaves out jobs, expiries, and keys whose deletion is already in this list.';
+		draw();
+		checkOffers();
+	}
+
+	function olderButtons(txn, isGap) {
 		const read = () => withRetry('The older changes cannot be read.', () => readOlder(txn));
-		return Object.assign(isGap ? actionButton('between', 'Changes in between', read) : actionButton('older', 'Older changes', read), {identity: txn});
+		if (isGap) return Object.assign(actionButton('between', 'Changes in between', read), {identity: txn});
+		const skip = () => withRetry('The older changes cannot be read.', () => skipToDeletion(txn));
+		return el('div.line.further', {identity: txn}, actionButton('older', 'Older changes', read), actionButton('skip', 'Find an older deletion', skip));
 	}
 
 	function draw() {
@@ -83,10 +121,10 @@ export function newChangeList(key) {
 			transaction.update(rules, later);
 			later.push(...transaction.changes);
 			const isOpen = transaction.next !== following;
-			return [transaction.element, ...isOpen && !following ? [] : missingBetween(txn, following), isOpen && olderButton(txn, following > 0)];
+			return [transaction.element, ...isOpen && !following ? [] : missingBetween(txn, following), isOpen && olderButtons(txn, following > 0)];
 		});
 		const leadsOn = isForgotten && others.length > 0 && (indexes.length === 0 || known.get(indexes.at(-1)).next === 0);
-		redraw(element, ...missingBetween(Infinity, indexes[0] ?? 0), ...parts, leadsOn ? drawOthers(key, others) : saysEnd && el('p.hint', 'There are no older changes.'));
+		redraw(element, ...missingBetween(Infinity, indexes[0] ?? 0), ...parts, leadsOn ? drawOthers(key, others) : note && el('p.hint.note', note));
 		return leadsOn;
 	}
 
