@@ -14,7 +14,7 @@ from system.ui.helpers.tab import Tab, final_offers, go, look_at, main, put, ret
 LINKS = "[...document.querySelectorAll('.forgotten a')].map(e => e.href).sort()"
 
 
-def make_forget(group, member):
+def make_forget(group, member, key="/f"):
     """After a crash, a member knows only the changes since its last snapshot."""
     def has_forgotten():
         for _ in range(40):
@@ -22,7 +22,7 @@ def make_forget(group, member):
         member.logs("snapshot.taken")
         member.kill()
         group.start(member)
-        return "X-Copse-Forgotten" in member.ask("GET", "/v2/history/f?quorum=true").headers
+        return "X-Copse-Forgotten" in member.ask("GET", "/v2/history%s?quorum=true" % key).headers
     wait_for(has_forgotten, "the member keeps its changes")
 
 
@@ -138,6 +138,42 @@ def test_the_main_actions_on_a_follower_and_through_the_proxy_over_tls():
             proxy.knows(group.all)
             put(leader, "/app/k", "old")
             do_the_main_actions(leader, url)
+
+
+def test_the_link_to_a_member_that_remembers_keeps_tls_and_asks_for_the_login():
+    def log_in():
+        page.wait_text("Log in to this server.")
+        sign_in(page, "ann", "annpw")
+
+    with Files() as files, Cluster(3, "--snapshot-count", "20") as group:
+        files.issue("m", 30, by=files.issue("ca", 30), kind="server")
+        identity = files.identity("cert.pem", ["m"])
+        urls = {m: free_url().replace("http", "https") for m in group.all}
+        for m, url in urls.items():
+            m.flags += [*identity, "--listen-client-urls", m.url + "," + url, "--advertise-client-urls", m.url + "," + url]
+        group.start()
+        leader = group.leader()
+        member = next(m for m in group.all if m is not leader)
+        leader.enable_accounts(ann=(["/app/*"], ["/app/*"]))
+        for m in group.all:
+            m.user = leader.user
+        leader.insist("/app/f", "1")
+        assert leader.ask("DELETE", "/v2/keys/app/f").status == 200
+        make_forget(group, member, "/app/f")
+        others = sorted(urls[m] + "/ui/#/app/f" for m in group.all if m is not member)
+        tab = Tab(member, "#/app/f", expected=("status of 4", "valid SSL certificate"), url=urls[member])
+        with tab as page:
+            log_in()
+            page.wait("%s.join() === %r" % (LINKS, ",".join(others)))
+            assert "Undo this" not in page.text()
+            link = page.run("document.querySelector('.forgotten a').href")
+            tab.address = link.split("#")[0]
+            page.activate(".forgotten a")
+            page.wait("location.href === %r" % link)
+            page.addresses.clear()  # those of the first member
+            log_in()
+            undo(page, "Undo this deletion")
+            member.has("/app/f", "1")
 
 
 if __name__ == "__main__":
