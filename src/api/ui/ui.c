@@ -43,6 +43,7 @@
     X(ui_change_list_js, "change_list.js", API_TYPE_PAGE_SCRIPT)                                   \
     X(ui_commits_js, "commits.js", API_TYPE_PAGE_SCRIPT)                                           \
     X(ui_jobs_js, "jobs.js", API_TYPE_PAGE_SCRIPT)                                                 \
+    X(ui_job_moves_js, "job_moves.js", API_TYPE_PAGE_SCRIPT)                                       \
     X(ui_queue_js, "queue.js", API_TYPE_PAGE_SCRIPT)                                               \
     X(ui_values_js, "values.js", API_TYPE_PAGE_SCRIPT)
 

@@ -6,7 +6,7 @@ import sys
 from lib.member import Member
 from system.pop.helpers import queues
 from system.ui.helpers.jobs import add_job, curl_worker_of, worker_of
-from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, put, retype, says, settle
+from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, undo
 
 WORKERS = worker_of, curl_worker_of
 JOBS = "[...document.querySelectorAll('.jobs tr:has(td)')].map(row => [...row.cells].slice(1).map(cell => cell.textContent))"
@@ -206,6 +206,40 @@ def test_a_job_that_has_ended_says_that_it_would_run_again():
             page.activate("button.undo")
             says(page, "dialog", "A job that comes back runs again.")
             assert "_copse" not in page.text()
+
+
+def names_in(server):
+    """The jobs in /q and /q/failed, each as its directory and value."""
+    return sorted(key.rpartition("/")[0] + "/" + node["value"] for key, node in nodes_of(server, "/q").items() if key.rpartition("/")[2].isdigit())
+
+
+def test_an_undo_moves_a_job_back_whole():
+    with Member() as server:
+        first = queues.add(server, "a")
+        queues.add(server, "b", "c")
+        server.ctl("pop", "/q", "--", "false", status=None)
+        with Tab(server, "#" + first.replace("/0", "/failed/0")) as page:
+            undo(page, "Undo this change")
+            assert names_in(server) == ["/a", "/b", "/c"] and queues.numbers(server) == [3, 0, 0, 0]
+            says(page, ".heading h1", first)
+
+            for _ in range(2):
+                assert server.ask("PUT", queues.hold(server)[1], "failed=true&reason=down").status == 204
+            server.ctl("queue", "--retry-failed", "/q")
+            go(page, "/q/failed")
+            says(page, ".heading h1", "/q/failed/")
+            assert final_offers(page).startswith("Undo this change,Changed again later") and "Go back" not in page.text()
+            page.activate("button.undo")
+            says(page, "dialog", "Undo the change of /q at index")
+            assert "never runs" not in page.text() and "runs again" not in page.text()
+            look_at(page, "undo-retry")
+            page.activate("dialog button.main")
+            assert settle(page) is None and names_in(server) == ["/c", "/failed/a", "/failed/b"]
+            assert [job["reason"] for job in queues.listed(server, "/q/failed")] == ["down", "down"]
+
+            server.enable_accounts(guest=(["/q/failed/*"], ["/q/failed/*"]))
+            assert server.ask("PUT", queues.hold(server)[1], "failed=true").status == 204
+            page.wait("document.querySelector('.transaction :is(.undo, .no-undo)')?.title.endsWith('permission to read and write all of /q.')")
 
 
 if __name__ == "__main__":

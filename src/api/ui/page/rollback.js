@@ -3,6 +3,8 @@ import {address, ask, drawCommand, el, json} from './base.js';
 import {drawEffect} from './change.js';
 import {confirmed} from './consent.js';
 import {fitContext} from './differences.js';
+import {mayLeave, movesIn, queueOf, readTransaction} from './job_moves.js';
+import {isFailedQueue} from './jobs.js';
 import {readHoldersWarning} from './leases.js';
 import {valuesSwitch} from './masks.js';
 import {mayReadInside, mayWriteInside} from './rights.js';
@@ -58,9 +60,9 @@ function describeSkipped({skipped, skippedKeys = []}) {
 }
 
 /* What the user may not expect of PLAN. */
-function warnOfPlan(plan, undoesMove) {
-	const returnsJob = !undoesMove && plan.changes.some(change => isJob(change.node.key) && !change.prevNode);
-	const dropsJob = !undoesMove && plan.changes.some(change => isJob(change.node.key) && isRemoval(change));
+function warnOfPlan(plan, undoesMove, movesJobs) {
+	const jobs = undoesMove ? [] : plan.changes.filter(({node}) => isJob(node.key) && !isFailedQueue(parentOf(node.key)));
+	const returnsJob = jobs.some(change => !change.prevNode), dropsJob = !movesJobs && jobs.some(isRemoval);
 	return [plan.halfMove && 'This undoes only half of a move. It does not bring the keys back to their old name. ' +
 			`To restore that name, undo the change at index ${plan.halfMove} there too.`,
 		undoesMove && plan.skipped > 0 && 'Keys with a TTL stay at the new name. To keep the directory together, cancel, and rename it again.',
@@ -79,7 +81,7 @@ const confirmJobs = (key, job) => confirmed(`Take the jobs in ${key} along?`, 'I
 
 /* Shows what the rollback of KEY with QUERY would change, and returns whether it was done. It brings back values of index TO.
  * The write fails if it would then change something else. */
-export async function rollBack(opened, key, {query, to, question, verb, undoesMove}) {
+export async function rollBack(opened, key, {query, to, question, verb, undoesMove, movesJobs}) {
 	const isStillHere = markPlace();
 	let path = `${historyOf(key)}?${query}`, plan = await readPlan(path).catch(ifTakesJobs);
 	const {job} = plan;
@@ -105,7 +107,7 @@ export async function rollBack(opened, key, {query, to, question, verb, undoesMo
 	toggle?.addEventListener('click', () => fitContext(effects));
 	const answer = ask(`${question} ${total ? `${plan.written} to write, ${plan.deleted} to delete.` : 'Nothing would change.'}`,
 		el('button.main', {disabled: total === 0 || plan.remaining > 0}, verb), write,
-		el('p.ttl', warnOfPlan(plan, undoesMove)), workers, pullers,
+		el('p.ttl', warnOfPlan(plan, undoesMove, movesJobs)), workers, pullers,
 		toggle, effects,
 		el('p.hint', total > shown.length && `and ${total - shown.length} more`),
 		el('p.hint', describeSkipped(plan)),
@@ -150,10 +152,24 @@ async function findWholeDeletion(scope, rules, changes, last) {
 	return scope;
 }
 
-/* Returns the key, `whole`, at which a transaction is undone, and the `oldName` if that undoes a move. An undo of half a move would delete the
- * only copy, and a rollback may have moved keys back. CHANGES are those at SCOPE of the transaction that ends at index LAST. */
+/* As findWholeChange, if the transaction moves jobs. Half of its undo would lose a job, or double it. */
+async function findJobMoves(scope, changes) {
+	const half = changes.find(change => mayLeave(change, scope)), queue = half ? queueOf(half.node.key) : scope;
+	if (half && !mayUndo(queue)) {
+		const directory = parentOf(half.node.key), {isWhole} = mayUndo(directory) ? await readTransaction(directory, half) : {};
+		return !isWhole && {refusal: new Error(`This may have moved a job, so its undo needs the permission to read and write all of ${queue}.`)};
+	}
+	const jobMoves = movesIn(half ? (await readTransaction(queue, half)).changes : changes);
+	return jobMoves.length > 0 && {whole: queue, jobMoves};
+}
+
+/* Returns the key, `whole`, at which a transaction is undone, with the `oldName` if that undoes a move, or the `jobMoves` that it undoes.
+ * Or else it returns a `refusal`. An undo of half a move would delete the only copy, and a rollback may have moved keys back.
+ * CHANGES are those at SCOPE of the transaction that ends at index LAST. */
 export async function findWholeChange(scope, rules, changes, last) {
 	const [{kind, txn}] = changes;
+	const ofJobs = kind !== 'move' && await findJobMoves(scope, changes);
+	if (ofJobs) return ofJobs;
 	const parent = txn < last && ['move', 'rollback'].includes(kind) && await findCommonParent(scope, [txn, last]);
 	if (!parent || (parent !== scope && !await fitsOneUndo(parent, last))) return {whole: await findWholeDeletion(scope, rules, changes, last)};
 	const end = kind === 'move' && await readChangeUpTo(parent, last);

@@ -1,6 +1,7 @@
 /* One transaction in the history of a key, with the ways back that the server offers for it. */
 import {actionButton, el, json} from './base.js';
 import {changesContent, drawEffect, hasTtl, summary} from './change.js';
+import {mayLeave} from './job_moves.js';
 import {leadTo} from './masks.js';
 import {lasting, redraw} from './redraw.js';
 import {mayWriteInside} from './rights.js';
@@ -77,7 +78,7 @@ export function newTransaction(key, changes, isCut) {
 		undoScope = scopeFor(newest.prevNode);
 		restoreScope = later.some(change => change.node.key === newest.node.key) ? scopeFor(newest.node) : scope;
 		offersUndo = mayWriteInside(undoScope) && newest.action !== 'expire'; // the server undoes no expiry
-		offersRestore = mayWriteInside(restoreScope) &&
+		offersRestore = mayWriteInside(restoreScope) && !later.some(change => mayLeave(change, restoreScope)) &&
 			later.some(change => isShown(change, key) && (isWithin(change.node.key, restoreScope) || isWithin(restoreScope, change.node.key)));
 		const isBeforeRule = rules.some(rule => isWithin(newest.node.key, rule.key) && last <= rule.oldest);
 		redraw(reach, isBeforeRule && 'This came before the history rule, so it is remembered for an hour at most.');
@@ -89,7 +90,9 @@ export function newTransaction(key, changes, isCut) {
 
 	async function checkUndo() {
 		if (verdicts?.undo.refusal?.conflicts) return verdicts.undo; // a later change stays in the way
-		const {whole, oldName} = await findWholeChange(undoScope, rules, transaction.changes, last);
+		const {whole, oldName, jobMoves, refusal} = await findWholeChange(undoScope, rules, transaction.changes, last);
+		if (refusal) return {refusal};
+		if (jobMoves) return {text: 'Undo this change', refusal: await readUndoPlan(whole, last).then(() => null, ifRefused)};
 		if (whole !== undoScope) return {text: oldName ? 'Undo this rename' : `Undo the whole change${whole === '/' ? '' : ` of ${whole}`}`};
 		return {text: oldName && 'Undo this rename', refusal: await readUndoPlan(undoScope, last).then(() => null, ifRefused)};
 	}
@@ -113,12 +116,14 @@ export function newTransaction(key, changes, isCut) {
 	}
 
 	async function askToUndo() {
-		const isStillHere = markPlace(), {whole, oldName} = await findWholeChange(undoScope, rules, transaction.changes, last);
+		const isStillHere = markPlace(), {whole, oldName, jobMoves, refusal} = await findWholeChange(undoScope, rules, transaction.changes, last);
+		if (refusal) throw refusal;
 		const what = oldName ? `rename of ${oldName}` : whole === '/' ? 'change' : `change of ${whole}`;
 		const isDone = isStillHere() && await rollBack(key, whole, {query: `change=${last}`, to: newest.txn - 1,
-			question: `Undo the ${what} at index ${last}, and keep later changes?`, verb: 'Undo', undoesMove: Boolean(oldName)});
+			question: `Undo the ${what} at index ${last}, and keep later changes?`, verb: 'Undo', undoesMove: Boolean(oldName), movesJobs: Boolean(jobMoves)});
 		const isOwn = transaction.changes.some(({node}) => node.key === key && !node.dir);
-		if (isDone && oldName && !await readFacts(key) && isStillHere()) leadTo(oldName, isOwn);
+		const formerKey = oldName ?? jobMoves?.find(({to}) => to === key)?.from;
+		if (isDone && formerKey && !await readFacts(key) && isStillHere()) leadTo(formerKey, isOwn);
 	}
 
 	function askToRestore() {

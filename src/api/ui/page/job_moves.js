@@ -1,0 +1,32 @@
+/* A job gets another key when it fails, is retried, or is given back. One transaction deletes the old key and creates the new one,
+ * and only the history tells that the two belong together. */
+import {address, json} from './base.js';
+import {isFailedQueue} from './jobs.js';
+import {isJob, isRemoval, isWithin, nameOf, parentOf} from './tree.js';
+
+/* The directory that has both keys of each move of the job KEY. */
+export const queueOf = key => (isFailedQueue(parentOf(key)) ? parentOf(parentOf(key)) : parentOf(key));
+
+const lastOf = change => change.last ?? change.node.modifiedIndex;
+const isJobChange = ({node}) => isJob(node.key) && !node.dir;
+const readHistory = async (key, query) => (await json(`${address(key, 'history')}?hidden&keys&quorum=true&${query}`, {quiet: true})).changes;
+
+/* Whether CHANGE can be one half of a move whose other half lies outside of SCOPE. */
+export const mayLeave = (change, scope) => isJobChange(change) && change.txn < lastOf(change) && !isWithin(queueOf(change.node.key), scope);
+
+/* Returns the `changes` in DIRECTORY of the transaction to which CHANGE belongs, and whether they are all that it has. */
+export async function readTransaction(directory, change) {
+	const size = lastOf(change) - change.txn + 1;
+	const changes = (await readHistory(directory, `limit=${size}&before=${lastOf(change) + 1}`)).filter(({txn}) => txn === change.txn);
+	return {changes, isWhole: changes.length === size};
+}
+
+/* The moves among the CHANGES of one transaction, each `from` one key `to` another. A job keeps its name, unless it is given back, which
+ * happens to one at a time. A job that is named after its own index is new. */
+export function movesIn(changes) {
+	const jobs = changes.filter(isJobChange), sources = jobs.filter(isRemoval).map(({node}) => node.key);
+	const targets = jobs.filter(change => !isRemoval(change) && Number(nameOf(change.node.key)) !== change.node.modifiedIndex).map(({node}) => node.key);
+	if (sources.length === 1 && targets.length === 1) return [{from: sources[0], to: targets[0]}];
+	const byName = new Map(targets.map(key => [nameOf(key), key]));
+	return sources.map(from => ({from, to: byName.get(nameOf(from))})).filter(move => move.to);
+}
