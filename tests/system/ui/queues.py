@@ -6,7 +6,7 @@ import sys
 from lib.member import Member
 from system.pop.helpers import queues
 from system.ui.helpers.jobs import add_job, curl_worker_of, worker_of
-from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, undo
+from system.ui.helpers.tab import HIDE, SHOW, UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, undo
 
 WORKERS = worker_of, curl_worker_of
 JOBS = "[...document.querySelectorAll('.jobs tr:has(td)')].map(row => [...row.cells].slice(1).map(cell => cell.textContent))"
@@ -240,6 +240,46 @@ def test_an_undo_moves_a_job_back_whole():
             server.enable_accounts(guest=(["/q/failed/*"], ["/q/failed/*"]))
             assert server.ask("PUT", queues.hold(server)[1], "failed=true").status == 204
             page.wait("document.querySelector('.transaction :is(.undo, .no-undo)')?.title.endsWith('permission to read and write all of /q.')")
+
+
+def test_an_edit_follows_its_job_and_asks_before_it_erases_a_reason():
+    def save_and_follow(said):
+        """Returns the key that the job has now."""
+        page.activate(".editor button.main")
+        assert settle(page).startswith("Not saved. This job %s while you were editing, and is now /q/" % said)
+        assert "Create again" not in page.text()
+        look_at(page, "moved-job")
+        key = settle(page).split()[-1].rstrip(".")
+        page.activate("button.follow")
+        says(page, ".editor h1", key)
+        return key
+
+    with Member() as server:
+        job = queues.add(server, "a")
+        with Tab(server, "#" + job) as page:
+            page.click("button.edit")
+            page.type("b")
+            page.run(HIDE)  # so that it does not see the job running
+            for _ in range(2):
+                assert server.ask("PUT", queues.hold(server)[1], "ttl=0").status == 204
+            page.run(SHOW)
+            assert [save_and_follow("was put back into the queue")] == [listed["key"] for listed in queues.listed(server)]
+            page.run(HIDE)
+            assert server.ask("PUT", queues.hold(server)[1], "failed=true&reason=no such user").status == 204
+            page.run(SHOW)
+            failed = save_and_follow("has failed")
+            for answer, value in ("cancel", "a"), ("danger", "ab"):
+                page.activate(".editor button.main")
+                says(page, "dialog", "erases the reason of its last failure: no such user")
+                page.activate("dialog ." + answer)
+                assert bool(settle(page)) == ("reason" in queues.listed(server, "/q/failed")[0]) == (answer == "cancel")
+                assert names_in(server) == ["/failed/" + value] and server.get(failed) == value
+
+            page.click("button.edit")
+            server.ctl("queue", "--retry-failed", "/q")
+            server.ctl("history", "--off", "/")
+            page.activate(".editor button.main")
+            assert settle(page).endswith("Look for it first, or Create again may double it.")
 
 
 if __name__ == "__main__":

@@ -4,6 +4,8 @@ import {address, json} from './base.js';
 import {isFailedQueue} from './jobs.js';
 import {isJob, isRemoval, isWithin, nameOf, parentOf} from './tree.js';
 
+const MOVES_FOLLOWED = 20;
+
 /* The directory that has both keys of each move of the job KEY. */
 export const queueOf = key => (isFailedQueue(parentOf(key)) ? parentOf(parentOf(key)) : parentOf(key));
 
@@ -29,4 +31,18 @@ export function movesIn(changes) {
 	if (sources.length === 1 && targets.length === 1) return [{from: sources[0], to: targets[0]}];
 	const byName = new Map(targets.map(key => [nameOf(key), key]));
 	return sources.map(from => ({from, to: byName.get(nameOf(from))})).filter(move => move.to);
+}
+
+/* For a job whose KEY is gone. The result has the key that it has `now`, or `hasEnded`, or neither if the history does not tell. */
+export async function followJob(key) {
+	for (let moves = 0; moves <= MOVES_FOLLOWED; moves++) {
+		const [change] = await readHistory(key, 'limit=1');
+		if (!change || (change.kind === 'move' && isRemoval(change))) break;
+		if (!isRemoval(change)) return moves > 0 ? {now: key} : {};
+		const {changes = []} = mayLeave(change, key) ? await readTransaction(queueOf(key), change) : {};
+		const move = movesIn(changes).find(({from}) => from === key);
+		if (!move) return {hasEnded: true};
+		key = move.to;
+	}
+	return {};
 }

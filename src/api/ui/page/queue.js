@@ -68,3 +68,7 @@ export const jobSection = key => isJob(key) && refreshedSection('job', async () 
 	await refreshJobs([key]);
 	return knownJob(key) ? describeJob(knownJob(key)) : null;
 }, data => data && [el(data.isRunning ? 'p.ttl' : 'p.hint', data.text)]);
+
+/* For a dialog that writes KEY, or gives it another name. The server then takes it for a new job. False unless KEY is a job with a reason. */
+export const reasonWarning = key => Boolean(knownJob(key)?.reason) &&
+	el('p.ttl', `This makes it a new job, and erases the reason of its last failure: ${knownJob(key).reason}`);
