@@ -44,6 +44,9 @@
     X(ui_commits_js, "commits.js", API_TYPE_PAGE_SCRIPT)                                           \
     X(ui_jobs_js, "jobs.js", API_TYPE_PAGE_SCRIPT)                                                 \
     X(ui_job_moves_js, "job_moves.js", API_TYPE_PAGE_SCRIPT)                                       \
+    X(ui_job_actions_js, "job_actions.js", API_TYPE_PAGE_SCRIPT)                                   \
+    X(ui_job_list_js, "job_list.js", API_TYPE_PAGE_SCRIPT)                                         \
+    X(ui_job_panel_js, "job_panel.js", API_TYPE_PAGE_SCRIPT)                                       \
     X(ui_queue_js, "queue.js", API_TYPE_PAGE_SCRIPT)                                               \
     X(ui_values_js, "values.js", API_TYPE_PAGE_SCRIPT)
 

@@ -441,6 +441,20 @@ def test_the_search_for_a_deletion_goes_on_after_20000_changes():
             assert "No deletion" not in page.text()
 
 
+def test_the_last_page_is_offered_for_up_to_20000_jobs():
+    with Member() as server:
+        for _ in range(5):
+            assert server.ask("POST", "/v2/txn", {"then": [{"action": "append", "key": "/q", "value": "a"}] * 4000}).status == 200
+        with Tab(server, "#/q") as page:
+            page.activate(".pager .last")
+            page.wait_text("Page 1000 · 20 of 20,000 jobs")
+            server.ctl("mk", "--in-order", "/q", "b")
+            page.wait_text("20 of 20,001 jobs")
+            assert not page.run("!!document.querySelector('.pager .last')")
+            page.activate(".pager .next")
+            page.wait_text("Page 1001 · 1 of 20,001 jobs")
+
+
 if __name__ == "__main__":
     quick_passwords.use()
     sys.exit(main())

@@ -63,6 +63,8 @@ ACTIONS = {
     "restore": Action("/app/other", ".transaction + .transaction button.restore", "", MAIN, {"app/other": "0"}),
     "keep_history": Action("/free/k", "button.keep", "", MAIN, {}),
     "retry": Action("/q", "button.retry", "", MAIN, {"q/failed/" + JOB: None, "q/failed": "directory", "q/" + JOB: "a"}, {"q/failed/" + JOB: "a"}),
+    "retry_job": Action("/q", "button.wake", "", MAIN, {"q/failed/" + JOB: None, "q/failed": "directory", "q/" + JOB: "a"}, {"q/failed/" + JOB: "a"}),
+    "delete_job": Action("/q", "button.drop", "", DANGER, {"q/" + JOB: None, "q": "directory"}, {"q/" + JOB: "a"}),
 }
 
 

@@ -1,20 +1,30 @@
 #!/usr/bin/env python3
 # suites: slow
-"""queues.py [TEST...] - the web page shows a queue and its jobs without their hidden keys, and says when a job would stop or run again."""
+"""queues.py [TEST...] - the web page lists and manages the jobs of a queue without their hidden keys, and says when a job would stop or run again."""
+import re
 import sys
 
 from lib.member import Member
+from lib.released_program import NEWEST, released_program
 from system.pop.helpers import queues
 from system.ui.helpers.jobs import add_job, curl_worker_of, worker_of
-from system.ui.helpers.tab import HIDE, SHOW, UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, undo
+from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, show_values, undo
 
 WORKERS = worker_of, curl_worker_of
-JOBS = "[...document.querySelectorAll('.jobs tr:has(td)')].map(row => [...row.cells].slice(1).map(cell => cell.textContent))"
+ROWS = "[...document.querySelectorAll('.jobs tr:has(td)')].map(row => Object.fromEntries([...row.cells].map(cell => [cell.title, cell.textContent])))"
+VALUES = "[...document.querySelectorAll('.job-value')].map(cell => cell.textContent).join()"
 
 
 def settle_job(server, fields):
     """Takes the next job, and sends FIELDS to its receipt."""
-    assert server.ask("PUT", queues.hold(server, queue="/jobs")[1], fields).status < 300
+    assert server.ask("PUT", queues.hold(server, "ttl=3600&worker=w", "/jobs")[1], fields).status < 300
+
+
+def open_list(page, state):
+    """Returns its rows, each by the titles of the columns. That of the buttons has none."""
+    page.click(".queue ." + state)
+    page.wait("document.querySelector('.queue .%s').ariaPressed === 'true'" % state)
+    return page.run(ROWS)
 
 
 def test_a_queue_shows_its_numbers_and_jobs_and_retries_the_failed_ones():
@@ -25,10 +35,17 @@ def test_a_queue_shows_its_numbers_and_jobs_and_retries_the_failed_ones():
         with curl_worker_of(server, "/jobs"), Tab(server, "#/jobs") as page:
             says(page, ".queue", "Queue: 1 waiting, 1 running, 1 delayed, 1 failed")
             page.wait_text("The oldest waiting job has waited for ")
-            assert [[cell.split(" h ")[0] for cell in row] for row in page.run(JOBS)] == [
-                ["delayed, due in 1", "1", "mail server is down"], ["running: mailer-7", "1", ""], ["waiting", "", ""],
-                ["failed", "", "<b>no such user</b>"]]
+            for state, job, age, rest in (
+                    ("waiting", waiting, "Waiting for", {"": "Delete"}),
+                    ("running", running, "Running for", {"Attempts": "1", "Worker": "mailer-7", "": "Delete"}),
+                    ("failed", failed, "Failed", {"Last failure": "<b>no such user</b>", "": "RetryDelete"}),
+                    ("delayed", delayed, "Delayed for", {"Attempts": "1", "Last worker": "w", "Last failure": "mail server is down", "": "Run nowDelete"})):
+                [row] = open_list(page, state)
+                assert re.fullmatch(r"\d+ (s|min).*", row.pop(age)) and row.pop("Due in", "").startswith("1 h") == (state == "delayed")
+                assert row == {"Job": job.removeprefix("/jobs/").lstrip("0"), "Value": "a", **rest}
             says(page, "#rows", "due in 1 h")
+            page.look(375)
+            page.run("document.querySelector('.queue').scrollIntoView()")
             look_at(page, "queue")
             for job, text in ((delayed, "It has had 1 attempt. Last failure: mail server is down"), (running, "this job: mailer-7."),
                               (running, "This is attempt 1."), (waiting, "This job waits for a worker."),
@@ -53,7 +70,8 @@ def test_only_whoever_may_write_a_queue_can_retry():
         server.enable_accounts(guest=(["/jobs/*"], []))
         with Tab(server, "#/jobs") as page:
             says(page, ".queue", "0 delayed, 1 failed")
-            assert not page.run("!!document.querySelector('.retry')")
+            page.wait(VALUES + " === 'a'")
+            assert not page.run("!!document.querySelector('.retry, .wake, .drop')")
 
 
 def test_the_running_jobs_of_many_queues_are_held():
@@ -243,12 +261,12 @@ def test_an_undo_moves_a_job_back_whole():
 
 
 def test_an_edit_follows_its_job_and_asks_before_it_erases_a_reason():
-    def save_and_follow(said):
+    def save_and_follow(key, said):
         """Returns the key that the job has now."""
+        page.wait("import('./jobs.js').then(async jobs => (await jobs.refreshJobs([%r]), !jobs.knownJob(%r)))" % (key, key))
         page.activate(".editor button.main")
         assert settle(page).startswith("Not saved. This job %s while you were editing, and is now /q/" % said)
         assert "Create again" not in page.text()
-        look_at(page, "moved-job")
         key = settle(page).split()[-1].rstrip(".")
         page.activate("button.follow")
         says(page, ".editor h1", key)
@@ -259,15 +277,12 @@ def test_an_edit_follows_its_job_and_asks_before_it_erases_a_reason():
         with Tab(server, "#" + job) as page:
             page.click("button.edit")
             page.type("b")
-            page.run(HIDE)  # so that it does not see the job running
             for _ in range(2):
                 assert server.ask("PUT", queues.hold(server)[1], "ttl=0").status == 204
-            page.run(SHOW)
-            assert [save_and_follow("was put back into the queue")] == [listed["key"] for listed in queues.listed(server)]
-            page.run(HIDE)
+            job = save_and_follow(job, "was put back into the queue")
+            assert [job] == [listed["key"] for listed in queues.listed(server)]
             assert server.ask("PUT", queues.hold(server)[1], "failed=true&reason=no such user").status == 204
-            page.run(SHOW)
-            failed = save_and_follow("has failed")
+            failed = save_and_follow(job, "has failed")
             for answer, value in ("cancel", "a"), ("danger", "ab"):
                 page.activate(".editor button.main")
                 says(page, "dialog", "erases the reason of its last failure: no such user")
@@ -280,6 +295,120 @@ def test_an_edit_follows_its_job_and_asks_before_it_erases_a_reason():
             server.ctl("history", "--off", "/")
             page.activate(".editor button.main")
             assert settle(page).endswith("Look for it first, or Create again may double it.")
+
+
+def test_each_list_has_pages_and_an_empty_queue_has_zeros():
+    def shows(first, last):
+        page.wait("%s === %r" % (VALUES, ",".join("secret%d" % n for n in range(first, last + 1))))
+
+    with Member() as server:
+        keys = ["/q/failed/%020d" % n for n in range(1, 42)]
+        assert server.ask("POST", "/v2/txn", {"then": [{"action": "set", "key": key, "value": "secret%d" % n} for n, key in enumerate(keys)]}).status == 200
+        queues.add(server, *["later&delay=3600"] * 20, "x" * 257)
+        queues.hold(server)
+        with Tab(server, "#/q/failed") as page:
+            shows(0, 19)
+            assert "secret" not in page.text()
+            show_values(page)
+            says(page, ".jobs", "secret19")
+            look_at(page, "pages")
+            for button, first, last in ("next", 20, 39), ("first", 0, 19), ("last", 40, 40), ("previous", 20, 39), ("next", 40, 40):
+                page.activate(".pager .%s:enabled:not([aria-disabled])" % button)
+                shows(first, last)
+            says(page, ".pager", "Page 3 · 1 of 41 jobs")
+            page.activate(".jobs a")
+            says(page, "#panel", "This job has failed.")
+            page.run("history.back()")
+            shows(40, 40)
+            server.ctl("rm", keys[-1])
+            shows(20, 39)
+            assert page.run("document.querySelector('.pager .next').disabled")
+            assert [row["Value"] for row in open_list(page, "running")] == ["x" * 256 + " …"]
+            assert len(open_list(page, "delayed")) == 20 and not page.run("!!document.querySelector('.pager')")
+            assert open_list(page, "waiting") == [] and "There are no waiting jobs." in page.text()
+
+            queues.add(server, "a", queue="/done")
+            server.ctl("pop", "/done")
+            go(page, "/done")
+            says(page, ".queue", "Queue: 0 waiting, 0 running, 0 delayed, 0 failed")
+            queues.add(server, "a&delay=3600", queue="/done")
+            page.wait(VALUES + " === 'a'")
+
+
+def test_one_job_is_retried_run_now_or_deleted():
+    def act(button, position=0, meanwhile=lambda: None):
+        """Returns the refusal, if any."""
+        page.wait("!document.querySelector('[aria-disabled]')")
+        page.activate(button, position)
+        page.wait("!!document.querySelector('dialog')")
+        meanwhile()
+        page.activate("dialog :is(.main, .danger)")
+        refusal = settle(page)
+        if refusal:
+            page.activate("dialog .cancel")
+            settle(page)
+        return refusal
+
+    def take_early(key):
+        assert server.ask("PUT", "/v2/pop/q", "retry=" + key).status == 204
+        queues.hold(server)
+
+    with Member() as server:
+        failed = {value: queues.add(server, value).replace("/0", "/failed/0") for value in "abcd"}
+        for _ in failed:
+            assert server.ask("PUT", queues.hold(server)[1], "failed=true").status == 204
+        delayed = {value: queues.add(server, value + "&delay=3600") for value in "wxyz"}
+        with Tab(server, "#/q") as page:
+            page.wait(VALUES + " === 'w,x,y,z'")
+            assert act(".jobs .wake", 0, lambda: take_early(delayed["w"])) == "A worker is running this job by now."
+            page.wait(VALUES + " === 'x,y,z'")
+            assert act(".jobs .drop", 0, lambda: take_early(delayed["x"])).startswith("A program holds %s by now." % delayed["x"])
+            page.wait(VALUES + " === 'y,z'")
+            assert act(".jobs .wake", 1) is None and queues.numbers(server) == [1, 2, 1, 4]
+            page.wait(VALUES + " === 'y'")
+
+            open_list(page, "failed")
+            assert act(".jobs .wake", 1) is None
+            page.wait(VALUES + " === 'a,c,d'")
+            assert act(".jobs .drop", 1, lambda: put(server, failed["c"], "C")) == "Somebody has changed this job. Cancel, and look again."
+            page.wait(VALUES + " === 'a,C,d'")
+            assert act(".jobs .drop", 1) is None and names_in(server) == ["/b", "/failed/a", "/failed/d", "/w", "/x", "/y", "/z"]
+
+            go(page, failed["d"])
+            says(page, "#panel", "This job has failed.")
+            assert act(".wake") is None
+            says(page, "#panel", "This job waits for a worker.")
+            put(server, failed["a"].replace("/failed", ""), "namesake")
+            go(page, "/q")
+            page.wait(VALUES + " === 'a'")
+            for button in ".jobs .wake", "button.retry":
+                assert "has another job of this name" in act(button) and server.get(failed["a"]) == "a"
+
+
+def test_the_last_release_under_an_open_page_shows_the_numbers_and_no_rows():
+    """During an upgrade, the proxy can turn to such a member."""
+    def restart(program):
+        server.stop()
+        server.program = program
+        server.start()
+
+    old_program = released_program(NEWEST)
+    with Member() as server:
+        for _ in range(2):
+            add_job(server)
+            settle_job(server, "failed=true")
+        with Tab(server, "#/jobs", expected=("status of 4", "status of 5", "net::ERR_")) as page:
+            page.activate(".jobs .wake")
+            restart(old_program)
+            page.activate("dialog .main")
+            assert settle(page).startswith("The member that responds is too old") and queues.numbers(server, "/jobs") == [0, 0, 0, 2]
+            page.activate("dialog .cancel")
+            add_job(server)
+            says(page, ".queue", "Queue: 1 waiting, 0 running, 0 delayed, 2 failed")
+            says(page, ".unlisted", "The failed jobs cannot be listed. The member that responds is too old")
+            assert page.run(ROWS) == []
+            restart(Member.program)
+            page.wait(VALUES + " === 'a,a'")
 
 
 if __name__ == "__main__":

@@ -3,12 +3,12 @@ import {address, count, json, timeText} from './base.js';
 import {mayReadInside} from './rights.js';
 import {find, ifAbsent, isJob, isJobKey, parentOf, revision} from './tree.js';
 
-const LISTED_MAX = 1000; // of one request
+export const LISTED_MAX = 1000; // of one request
 const KNOWN_MAX = 5000;
 const SEARCHED_KEYS_MAX = 20000; // of a directory that is searched for queues
 const NAME_DIGITS = 20;
 const RANDOM_SUFFIX = /, [0-9a-f]{16}$/; // that copse pop adds to its name
-const NOT_A_DIRECTORY = 104; // an error code of the API
+const NOT_A_DIRECTORY = 104, INVALID_FIELD = 209; // error codes of the API
 
 const known = new Map(); // by key: the `job`, which is missing if there is none, and the `revision` of the tree at which it was read
 
@@ -17,20 +17,38 @@ export const mayAskQueue = queue => queue !== '/' && mayReadInside(queue);
 export const FAILED = 'failed';
 export const isFailedQueue = queue => queue.endsWith(`/${FAILED}`) && parentOf(queue) !== '/';
 
-/* Returns up to LIMIT `jobs` after the key AFTER, and without AFTER also the four numbers. This needs a leader.
- * A delayed job gets the time at which it is `due`. */
-export async function readQueue(queue, limit, after) {
-	const query = new URLSearchParams({list: true, limit: Math.min(limit, LISTED_MAX), ...after && {after: after.slice(-NAME_DIGITS)}});
-	const said = await json(`${address(queue, 'pop')}?${query}`, {quiet: true}).catch(error => {
+/* The time of the page's clock at which something began that the server SAID has an `age`. NaN if it has none. */
+const sinceOf = said => performance.now() - said.age * 1000;
+
+/* This needs a leader. Each job gets the time `since` which it is in its state, and a delayed one the time at which it is `due`. */
+async function askQueue(queue, query) {
+	const said = await json(address(queue, 'pop') + (query ? `?${new URLSearchParams(query)}` : ''), {quiet: true}).catch(error => {
 		if (error.code !== NOT_A_DIRECTORY) throw error;
 		return {waiting: 0, running: 0, delayed: 0, failed: 0, jobs: []};
 	});
-	for (const job of said.jobs) {
+	for (const job of said.jobs ?? []) {
+		job.since = sinceOf(job);
 		job.due = performance.now() + (job.delay ?? 0) * 1000;
 		job.worker &&= job.worker.replace(RANDOM_SUFFIX, '');
 	}
 	return said;
 }
+
+const pageQuery = (limit, after) => ({limit: Math.min(limit, LISTED_MAX), ...after && {after: after.slice(-NAME_DIGITS)}});
+
+/* Returns the number of jobs in each state, and `since` when the oldest one has waited. */
+export const readNumbers = queue => askQueue(queue).then(said => ({...said, since: sinceOf(said)}));
+
+/* Returns up to LIMIT `jobs` after the key AFTER, and without AFTER also the four numbers. */
+const readQueue = (queue, limit, after) => askQueue(queue, {list: true, ...pageQuery(limit, after)});
+
+/* For catch(): during an upgrade, the proxy can turn to a member of 3.2.0, which refuses to list one state, and to retry one job. */
+export function ifTooOld(error) {
+	throw error.code === INVALID_FIELD ? new Error('The member that responds is too old for this. It works again once that member is upgraded.') : error;
+}
+
+/* Returns up to LIMIT `jobs` in STATE after the key AFTER, and whether there are `more`. They also have the beginning of their values. */
+export const readJobsIn = (queue, state, limit, after) => askQueue(queue, {list: state, ...pageQuery(limit, after)}).catch(ifTooOld);
 
 function nameBefore(key) {
 	const number = BigInt(key.slice(-NAME_DIGITS));
@@ -99,7 +117,8 @@ export async function readRunningJobs(paths) {
 	return found;
 }
 
-export const dueText = job => `due in ${timeText(Math.max(Math.ceil((job.due - performance.now()) / 1000), 0))}`;
+export const timeUntilDue = job => timeText(Math.max(Math.ceil((job.due - performance.now()) / 1000), 0));
+export const dueText = job => `due in ${timeUntilDue(job)}`;
 
 /* For the row of KEY in the tree. Empty unless it is a job that a worker has had, or that is delayed. */
 export function jobText(key) {
