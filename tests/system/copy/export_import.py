@@ -173,6 +173,7 @@ def test_hidden_keys_are_left_out_or_carried_by_choice():
         assert exported(a, "--hidden=false", "/app").count('"value"') == exported(a, "/app/y").count('"value"') == 1
         put(a, "/queue/job", value="1")
         assert a.ask("POST", "/v2/leases/queue/_lock", "ttl=900").status < 300
+        put(a, "/queue/_copse-reserved", value="1")
         assert "/queue/job" in exported(a, "/queue")
         client(a, *PATIENT, "history", "--keep", "1d", "/queue")
         held = a.ask("POST", "/v2/leases/queue/_ended", "ttl=900").json["node"]["createdIndex"]
