@@ -144,6 +144,8 @@ int misnamed_modes_check(const struct files_access *access, const struct renderi
     SCOPED(buf) real_dir = {0};
     int rc = 0;
 
+    if (!top->is_dir && span_ends(dest, SPAN("/"))) /* the delivery refuses a file without a name */
+        return 0;
     for (size_t i = 0; rc == 0 && i < access->rules_count; i++) {
         const struct files_rule *rule = &access->rules[i];
 
