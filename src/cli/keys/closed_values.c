@@ -1,8 +1,10 @@
 #include "cli/keys/closed_values.h"
 
 #include "base/json/jsonw.h"
+#include "base/proto/key_mode.h"
 #include "base/proto/v2.h"
 #include "client/requests/fetch_tree.h"
+#include "client/requests/key_request.h"
 #include "client/servers/reply.h"
 #include "client/terminal/preview.h"
 
@@ -40,6 +42,35 @@ static bool shows_stored_value(struct span comparison, struct span asked)
     return span_starts(comparison, buf_as_span(&start)) && comparison.len > start.len + strlen("]");
 }
 
+/* Reads `key` as it was at `index`, because other writers may have changed or removed it since. If
+ * the member lacks that past, the present must do. Returns -ENOTSUP if etcd has no such key. */
+static int read_compared(struct session *s, const char *key, uint64_t index,
+                         struct event_reply *out)
+{
+    SCOPED(buf) at = {0};
+    SCOPED(http_reply) reply = {0};
+    SCOPED(fail) f = {0}, unread = {0};
+    struct key_request r = {.base = {.is_fresh = true, .is_for_one_member = true},
+                            .key = key,
+                            .query = {.has_depth = true,
+                                      .has_exact_values = true,
+                                      .facts = KEY_FACTS_MODE,
+                                      .has_min_index = true,
+                                      .min_index = (int64_t)index}};
+
+    buf_u64(&at, index);
+    r.query.at = buf_as_span(&at);
+
+    int rc = key_request_exchange(&s->client, &r, &reply, &f);
+
+    if (rc == -ENOTSUP && reply.status != 200 && reply.etcd_index.len > 0)
+        return rc;
+    if (rc == 0 || rc == -ENOTSUP) /* a server that ignores `at` has sent the present */
+        return reply_event(&reply, out, &unread);
+    r.query.at = SPAN("");
+    return f.code != 0 ? key_request_send(s, &r, out, NULL, &unread) : rc;
+}
+
 void closed_values_hide_compared(struct session *s, const struct opts *o, const char *key,
                                  struct span asked, struct fail *f)
 {
@@ -47,8 +78,7 @@ void closed_values_hide_compared(struct session *s, const struct opts *o, const 
         return;
 
     SCOPED(buf) clean = {0};
-    SCOPED(tree) stored = {0};
-    SCOPED(fail) unread = {0};
+    SCOPED(event_reply) stored = {0};
 
     fetch_tree_clean_key(key, &clean);
 
@@ -60,16 +90,16 @@ void closed_values_hide_compared(struct session *s, const struct opts *o, const 
         return;
 
     /* etcd has no modes. After any other failure, the key may be closed. */
-    int rc = fetch_tree_exact(&s->client, USUAL_LIMIT, buf_as_span(&clean), NULL, &stored, &unread);
+    int rc = read_compared(s, buf_cstr(&clean), f->index, &stored);
 
-    if (rc == -ENOTSUP || (rc == 0 && (stored.nodes->mode & KEY_CLOSED_TO_OTHERS) == 0))
+    if (rc == -ENOTSUP || (rc == 0 && (tree_node_of(stored.node).mode & KEY_CLOSED_TO_OTHERS) == 0))
         return;
     buf_clear(&f->text);
     buf_printf(&f->text, "%d: Compare failed (%.*s[", f->code, (int)key_bytes, cause.ptr);
     preview_size(&f->text, asked);
     buf_lit(&f->text, " != ");
     if (rc == 0)
-        preview_size(&f->text, stored.nodes->value);
+        preview_size(&f->text, stored.node->value);
     else
         buf_lit(&f->text, "(hidden)");
     buf_lit(&f->text, "])");

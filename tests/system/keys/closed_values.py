@@ -63,6 +63,25 @@ def test_a_key_whose_mode_cannot_be_read_may_be_closed(m):
     assert "[(3 bytes) != (hidden)]" in text and SECRET not in text
 
 
+def test_a_comparison_is_judged_by_the_key_that_it_has_met(m):
+    """Another writer is faster than the client's read of the mode."""
+    def answer(request):
+        if request.command == "GET" and "/v2/keys/" in request.path:
+            if refuses_past and "at=" in request.path:
+                request.reply(400, '{"errorCode":401,"message":"The event in requested index is outdated and cleared"}')
+                return
+            m.ctl("rm", "-rf", "/app")
+            if replacement:
+                m.ctl("mset", "/app/user", replacement, "/app/password", replacement)
+        response = m.ask(request.command, request.path)
+        request.reply(response.status, response.body, *(pair for pair in response.headers.items() if pair[0].startswith("X-")))
+    with Mock(answer) as gateway:
+        for key, replacement, refuses_past, shown in (("user", "", False, "[old != bob]"), ("user", "new", True, "[old != bob]"),
+                                                      ("password", "new", False, "[(3 bytes) != (6 bytes)]")):
+            store(m)
+            assert shown in output(m, "--endpoints", gateway.url, "--no-sync", "rm", "--with-value", "old", "/app/" + key, status=4)
+
+
 def test_history(m):
     m.ctl("set", "/app/password", SECRET)
     store(m)
