@@ -120,6 +120,7 @@ def survives(seed):
         assert service.producer.ended() == 0
         wait_for(lambda: not values(cluster.leader(), "/jobs"), "jobs are left in the queue")
         for worker in service.workers:
+            wait_for(lambda: [str(worker.pid)] in service.lines("started"), "a worker does not start")
             worker.terminate()
         assert [worker.ended() for worker in service.workers] == [0, 0, 0] and not service.lines("errors")
 

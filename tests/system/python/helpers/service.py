@@ -8,6 +8,7 @@ import itertools
 import logging
 import os
 import random
+import signal
 import sys
 import threading
 import time
@@ -71,10 +72,15 @@ def write_as_leader(lease):
 
 
 def be_worker(pool):
+    stop = threading.Event()
+    signal.signal(signal.SIGTERM, lambda *_: stop.set())
+    note("started", os.getpid())
     with db:
         candidate = db.elect("/leader", "all have this value", lease_ttl=LEASE_TTL_S)
-        threading.Thread(target=lead, args=[candidate], daemon=True).start()
-        jobs.work(run_job, pool=pool, concurrency=2, max_attempts=0, backoff=0, lease_ttl=LEASE_TTL_S)
+        leading = threading.Thread(target=lead, args=[candidate], daemon=True)
+        leading.start()
+        jobs.work(run_job, pool=pool, concurrency=2, max_attempts=0, backoff=0, lease_ttl=LEASE_TTL_S, stop=stop)
+    leading.join()
 
 
 def die(error):
