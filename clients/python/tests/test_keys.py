@@ -92,7 +92,7 @@ def test_wrong_options_are_refused_at_once(tmp_path, monkeypatch):
     (tmp_path / "ca.pem").write_text("nonsense")
     with pytest.raises(OSError):
         copse.connect(ca_file=str(tmp_path / "ca.pem"))
-    for options in {"endpoints": "http://bob:secret@a"}, {"endpoints": []}, {"endpoints": "ftp://a"}, {"fence": "/lock"}:
+    for options in *({"endpoints": each} for each in ("http://bob:secret@a", [], "ftp://a", "a:port")), {"fence": "/lock"}:
         with pytest.raises(ValueError) as caught:
             copse.connect(**options)
         assert "secret" not in str(caught.value)
