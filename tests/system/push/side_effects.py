@@ -34,8 +34,7 @@ def test_keys_that_stay(m):
     m.ctl(*words)
     git(m.home / "repo", "rm", "bob", "c", "d", "e")
     commit(m.home / "repo", {})
-    assert from_cron(m, *words, "--dry-run").startswith(STAY)
-    assert from_cron(m, *words, "--dry-run", "--exit-code") == ""
+    assert from_cron(m, *words, "--dry-run") == "", "a check for drift would send mail"
     assert json.loads(from_cron(m, "-o", "json", *words, "--dry-run"))["surplus"] == 4
     assert from_cron(m, *words).startswith("0 written, 0 deleted, 1 unchanged, 4 only on the server")
     assert from_cron(m, *words, "--dry-run") == ""
@@ -43,7 +42,7 @@ def test_keys_that_stay(m):
         assert terminal(m, *words, *options).startswith(STAY)
 
     commit(m.home / "repo", {"alice": "1", "notes": "1"})
-    assert from_cron(m, *words, "--dry-run", "--exclude", "notes") == "", "the keys stayed before this commit, too"
+    assert from_cron(m, *words, "--dry-run", "--keys", "--exit-code", status=5) == "+ /web/notes\n"
     assert from_cron(m, *words, "--dry-run", "--keys").startswith("+ /web/notes\n" + STAY)
     assert "Warning" not in terminal(m, *words, "--exclude", "[b-e]*")
     assert "Warning" not in terminal(m, *words, "--delete")
