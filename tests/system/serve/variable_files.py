@@ -96,7 +96,7 @@ def test_an_open_quote_swallows_no_setting():
                        (b'VALUE="a\nOPTIONS=--shared\n# not "this"\n', 3), (b'VALUE="a\n# a comment\nOPTIONS="b\nc"\n', 4)):
         error = check(b"KEY=/a\n" + text)
         assert "line %d of 0.conf" % line in error and "begins on line 2." in error, text
-    for value in b'"a\nB=c"', b'"YWJj\nYWI=" \r', b"'a\nB=\"c\" d'", b'"a\nB=\\"c\\""', b'"a\nb"c':
+    for value in b'"a\nB=c"', b'"YWJj\nYWI=" \r', b"'a\nB=\"c\" d'", b'"a\nB=\\"c\\""', b'"a\nb"c', b'"a=1,\\\nb=2,"\\\nc=3':
         assert not check(b"VALUE=%s\nOPTIONS='a'b\n" % value), value
 
 
