@@ -65,6 +65,22 @@ static bool read_records(struct finder *finder, struct span key)
     return true;
 }
 
+/* As rollout_read_latest, but asks only once for each directory. */
+static uint64_t latest_below(struct finder *finder, struct span directory)
+{
+    const char *name = name_of(finder, directory);
+    const json_t *known = json_object_get(finder->latest, name);
+
+    if (known != NULL)
+        return (uint64_t)json_integer_value(known);
+
+    uint64_t latest = rollout_read_latest(finder->states, directory);
+
+    CP_ASSERT(json_object_set_new_nocheck(finder->latest, name, json_integer((json_int_t)latest)) ==
+              0);
+    return latest;
+}
+
 /* Returns an index after which the input has not changed, or UINT64_MAX. A deleted key has no
  * index, so the nearest directory above it stands in. The root is too large to list. */
 static uint64_t find_latest(struct finder *finder, const struct rollout_input *input,
@@ -74,16 +90,24 @@ static uint64_t find_latest(struct finder *finder, const struct rollout_input *i
 
     while (latest == 0 && key_path_depth(key) > 1) {
         key = key_set_parent(key);
-
-        const char *name = name_of(finder, key);
-        const json_t *known = json_object_get(finder->latest, name);
-
-        latest = known != NULL ? (uint64_t)json_integer_value(known)
-                               : rollout_read_latest(finder->states, key);
-        CP_ASSERT(json_object_set_new_nocheck(finder->latest, name,
-                                              json_integer((json_int_t)latest)) == 0);
+        latest = latest_below(finder, key);
     }
     return latest != 0 ? latest : UINT64_MAX;
+}
+
+/* As find_latest, for an input that `push` has written to the key `top`. The directory that stands
+ * in for the input may also hold the keys of other pushes, whose writes must not count. */
+static uint64_t find_latest_within(struct finder *finder, const struct rollout_input *input,
+                                   struct span key, struct span top, const struct commit *push)
+{
+    uint64_t latest = find_latest(finder, input, key);
+
+    if (latest <= push->last || latest == input->index || top.len <= 1)
+        return latest;
+
+    uint64_t own = latest_below(finder, top);
+
+    return own != 0 ? num_min(latest, own) : latest;
 }
 
 /* Fills the zeroed `out` with the push from which the machine has its input `own`. If the input has
@@ -113,7 +137,8 @@ static bool find_push(struct finder *finder, const struct report *report, struct
             continue;
         }
 
-        uint64_t latest = is_known ? find_latest(finder, input, key) : UINT64_MAX;
+        uint64_t latest =
+            is_known ? find_latest_within(finder, input, key, top, &pushed) : UINT64_MAX;
         bool has_newest = latest <= report->index || (has_present && latest <= pushed.last);
 
         if ((has_newest || commits_find(record, report->index, &pushed)) &&

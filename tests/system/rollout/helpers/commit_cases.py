@@ -6,6 +6,8 @@ from system.push.helpers.work_tree import commit
 from system.ui.helpers.machine_reports import report, store
 
 HOSTS = ["/app/hosts/h%d" % n for n in range(20)]  # enough to be listed together
+VALUES = ["/app/values/v%d" % n for n in range(16)]
+SERVICES = ["/services/s%d" % n for n in range(16)]  # the first two have a push of their own
 STAGES = "pushed", "written", "pushed again"
 # The inputs of a machine, and its commit at each of the STAGES. It pulls before each, unless it is in LATE. A and B are the commits of the two
 # pushes to /app, and T is that of another repository.
@@ -30,6 +32,10 @@ CASES = {
     "key-stays": (["/stays"], "A+", "A+", "A+"),
     "without-git": (["/other"], "", "", ""),
     **{"host%02d" % n: (["/app/base", key], "A", "A+", "B") for n, key in enumerate(HOSTS)},
+    **{"value%02d" % n: (["/app/base", key], "A", "A" if n > 0 else "A+", "B") for n, key in enumerate(VALUES)},
+    "service00": (SERVICES[:1], "A", "A", "A"),
+    "service01": (SERVICES[1:2], "A", "A+", "A+"),
+    **{"service%02d" % n: ([key], "", "", "") for n, key in enumerate(SERVICES[2:], 2)},
 }
 LATE = "late", "unaffected", "late-layer", "late-excluded"
 
@@ -51,20 +57,23 @@ def stages(m):
 
     files = {name: {"f": "1"} for name in ("web", "base", "host")}
     hosts = {key.rpartition("/")[2]: {"f": "1"} for key in HOSTS[1:]}
+    files["values"] = {key.rpartition("/")[2]: "1" for key in VALUES}
     ids = {"A": commit(m.home / "repo", {**files, "hosts": hosts, "sites": {"a": "1", "b": "1"}, "dbé": {"main": "1"}})}
     ids["T"] = commit(m.home / "team", {"f": "1"}, "of the team")
     for key in "/other/f", "/stays/bob", "/app/dbé/main":
         m.ctl("set", key, "by hand")
     m.ctl("push", "--git", "team", "/app/team")
     m.ctl("push", "--git", "--exclude", "team", "--exclude", "[[:alpha:]]b?", "repo", "/app")
-    for key in "/copy", "/stays":
+    for key in "/copy", "/stays", *SERVICES[:2]:
         m.ctl("push", "--git", "repo/base", key)
     pull(m, CASES)
     yield expected("pushed")
 
     m.ctl("set", "/app/host/f", "by hand")
     m.ctl("rm", "/app/sites/a")
-    m.ctl("rm", HOSTS[1] + "/f")
+    m.ctl("set", VALUES[0], "by hand")
+    for key in HOSTS[1], SERVICES[1]:
+        m.ctl("rm", key + "/f")
     pull(m, set(CASES) - set(LATE))
     yield expected("written")
 
