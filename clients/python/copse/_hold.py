@@ -118,7 +118,8 @@ class Hold:
     def _note_renewal(self, asked_at: float) -> None:
         self._state[SAFE_UNTIL], self._renew_at = asked_at + self._ttl * MARGIN, asked_at + self._ttl / 3
 
-    def _renew(self) -> None:
+    def _renew(self) -> Exception | None:
+        """Returns why it has failed."""
         asked_at = clock()
         try:
             self._request("PUT", self._renewal, timeout=self._attempt_timeout(), retry_for=0)
@@ -127,8 +128,9 @@ class Hold:
             self._renew_at = clock() + RETRY_S
             if isinstance(error, Refused) and error.code in GONE:
                 self._end(IS_LOST)
-        else:
-            self._note_renewal(asked_at)
+            return error
+        self._note_renewal(asked_at)
+        return None
 
     def _renew_in_background(self, at_most: float = math.inf) -> None:
         def keep(end: float) -> None:

@@ -14,7 +14,7 @@ from . import _log as log
 from ._cluster import ROUND_S, clock
 from ._runner import Failure, Pool, Runner, runner_for
 from ._values import Duration, plain, positive, seconds, whole
-from .errors import Error, JobLost, LockLost, Refused, StoreFull
+from .errors import Error, JobLost, LockLost, OutcomeUnknown, Refused, StoreFull, Unavailable
 from .job import Job
 
 if TYPE_CHECKING:
@@ -109,7 +109,8 @@ class Worker:
                 except (Error, OSError) as error:
                     # At the start, a wrong password or file is no outage.
                     is_mistake = isinstance(error, (Refused, OSError)) and not isinstance(error, (JobLost, StoreFull))
-                    if isinstance(error, LockLost) or (is_mistake and not has_worked):
+                    is_outage = isinstance(error, (Unavailable, OutcomeUnknown))
+                    if isinstance(error, LockLost) or (is_mistake and not has_worked) or (is_outage and self._burst):
                         raise
                     log.warning("worker of %s: %s", self._queue.key, error)
                     self._stop.wait(0 if isinstance(error, JobLost) else 1)
@@ -150,12 +151,21 @@ class Worker:
 
     def _supervise(self, job: Job, runner: Runner) -> Failure | None:
         runner.start(job)
-        end = clock() + self._job_timeout
+        end, was_held = clock() + self._job_timeout, True
         while not runner.wait((end if job._is_over() else min(end, job._renew_at)) - clock()):
             if clock() >= end:
                 return runner.abort(f"it has passed its job_timeout of {self._job_timeout:g} seconds")
-            if clock() >= job._renew_at and not job._is_over():
-                job._renew()
+            if clock() < job._renew_at or job._is_over():
+                continue
+            error = job._renew()
+            if job._is_settled() or (isinstance(error, Refused) and error._is_job_gone):
+                continue  # the handler has settled it, or it was cancelled: no other worker can get it
+            if job._is_over() and runner.can_kill:
+                job._end()
+                return runner.abort("it has lost its job to another worker")
+            if was_held and not job.held:
+                log.warning("%s still runs, but another worker may get it: %s", job.key, error)
+            was_held = job.held
         return runner.failure
 
     def _settle(self, job: Job, failure: Failure | None) -> None:

@@ -56,6 +56,7 @@ class Job(Hold):
 
     def _settle(self, method: str, **verdict: Any) -> None:
         self._check_process()
+        self._end()  # first, so that the worker does not take the refusal of its next renewal for a loss
         fence = self._client._fence
         query = urlencode(given(**verdict, fence=fence.text()))
         try:
@@ -65,8 +66,6 @@ class Job(Hold):
             fence.check_refusal(error)
             if not error._after_doubt:
                 raise JobLost(f"{self.key}: {error.cause}") from None
-        finally:
-            self._end()
 
     def finish(self) -> None:
         """Removes the job, because it is done."""

@@ -61,6 +61,8 @@ class Relay:
         self.lose = 0  # so many writes reach the server, but the connection breaks in place of the response
         self.delay = 0  # so many writes break their connection, and reach the server only at deliver()
         self.meanwhile = lambda: None  # is called before either kind of break
+        self.last_words = b""  # are sent in place of a lost response
+        self.hang_ups = 0
         self.is_frozen = self.is_cut = False
         self.requests, self._delayed = [], []
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -100,6 +102,7 @@ class Relay:
             while (request := self._read_request(lines)) and not self.is_cut:
                 if not self.is_frozen and not self._pass_on(request, client):
                     break
+            self.hang_ups += not request
             _shut_down(client)
 
     def _read_request(self, lines):
@@ -125,6 +128,7 @@ class Relay:
                 self.lose -= 1
                 server.recv(1)
                 self.meanwhile()
+                client.sendall(self.last_words)
                 return False
             while data := server.recv(65536):
                 client.sendall(data)

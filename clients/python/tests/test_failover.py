@@ -1,11 +1,14 @@
 """Lost responses, late requests, frozen members and wiped stores."""
 import math
+import os
+import signal
+import time
 
 import pytest
 
 import copse
 import copse.testing
-from helpers import Relay, until
+from helpers import Relay, hang, until
 
 
 def test_a_write_that_cannot_be_repeated_is_sent_once(db, relay, far):
@@ -13,6 +16,62 @@ def test_a_write_that_cannot_be_repeated_is_sent_once(db, relay, far):
     with pytest.raises(copse.OutcomeUnknown):
         far.incr("/n")
     assert db.get("/n") == 1
+
+
+@pytest.mark.parametrize("body, is_own", [
+    (b"upstream connect error", False), (b'{"message":"no upstream"}', False), (b"too many connections\n", True),
+    (b'{"errorCode":300,"message":"Raft Internal Error"}', True), (b'{"message":"httpproxy: no member responds"}', True)])
+def test_only_a_503_of_copse_proves_that_nothing_was_written(db, relay, far, body, is_own):
+    relay.lose, relay.last_words = 1, b"HTTP/1.1 503 No\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)
+    if is_own:
+        far.incr("/n")
+    else:
+        with pytest.raises(copse.OutcomeUnknown):
+            far.incr("/n")
+    assert relay.count("POST") == (2 if is_own else 1)
+
+
+def test_put_is_not_repeated_once_its_id_may_be_forgotten(db, relay, far):
+    relay.lose, relay.meanwhile = 1, lambda: time.sleep(0.5)
+    with pytest.raises(copse.OutcomeUnknown):
+        far.queue("/q").put("a", id=1, dedupe_for=1)
+    assert len(db.tree("/q")) == 1
+
+
+def test_the_client_hangs_up_although_a_fork_has_its_socket(relay, far):
+    def fork():
+        if (pid := os.fork()) == 0:
+            hang()
+            os._exit(0)
+        return pid
+
+    pool, _ = far._cluster._pool(relay.url)
+    connection = pool._get_conn()
+    connection.connect()
+    pool._put_conn(connection)
+    relay.is_frozen, child = True, fork()
+    try:
+        with pytest.raises(copse.Unavailable):
+            far._cluster.request("GET", "/v2/keys/k", timeout=0.1, retry_for=0)
+        until(lambda: relay.hang_ups)
+    finally:
+        os.kill(child, signal.SIGKILL)
+        os.waitpid(child, 0)
+
+
+def test_a_burst_ends_in_an_outage(relay):
+    relay.is_cut = True
+    with pytest.raises((copse.Unavailable, copse.OutcomeUnknown)), copse.Client(relay.url, retry_for=0) as client:
+        client.queue("/q").work(print, burst=True)
+
+
+def test_a_lost_response_does_not_make_a_late_commit_count(db, relay, far):
+    far.queue("/q").put("a")
+    job = far.queue("/q").take(lease_ttl="1h")
+    job.retry("1h")
+    relay.lose = 1
+    with pytest.raises(copse.JobLost):
+        job.transaction().incr("/n").commit()
 
 
 def test_a_job_is_added_taken_and_finished_once(db, relay, far):

@@ -157,6 +157,30 @@ def test_a_job_is_renewed_while_its_handler_holds_the_gil(db, relay, far):
     assert db.get("/n") == 1
 
 
+def test_a_handler_is_killed_once_another_worker_has_its_job(db, queue, caplog):
+    def handle(job):
+        db.delete(job.key.replace("/q/", "/q/_copse-claim-"))  # as if it had expired during a partition
+        if queue.take(lease_ttl="1h"):
+            hang()
+        job.release()  # a renewal was faster
+
+    queue.put("a")
+    queue.work(handle, lease_ttl=1, max_attempts=0, backoff=0, burst=True)
+    assert "lost its job to another worker" in caplog.text and queue.counts()["running"] == 1
+
+
+@pytest.mark.parametrize("end", ["commit", "cancel", "retry"])
+def test_a_handler_goes_on_if_no_other_worker_can_have_its_job(db, queue, end):
+    def handle(job):
+        {"commit": job.transaction().commit, "cancel": lambda: db.delete(job.key), "retry": lambda: job.retry("1h")}[end]()
+        until(lambda: job._safe_for() <= 0)  # so a renewal was due
+        db.set("/ended", True)
+
+    queue.put("a")
+    queue.work(handle, lease_ttl=1, max_attempts=0, burst=True)
+    assert db.get("/ended")
+
+
 def test_no_process_is_forked_while_the_client_logs(queue, caplog):
     def block(_):
         is_logging.set()
