@@ -20,6 +20,11 @@ def settle_job(server, fields):
     assert server.ask("PUT", queues.hold(server, "ttl=3600&worker=w", "/jobs")[1], fields).status < 300
 
 
+def wait_until_gone(page, job):
+    """Until then, the page may take JOB for running, and ask about that."""
+    page.wait("import('./jobs.js').then(async jobs => (await jobs.refreshJobs([%r]), !jobs.knownJob(%r)))" % (job, job))
+
+
 def open_list(page, state):
     """Returns its rows, each by the titles of the columns. That of the buttons has none."""
     page.click(".queue ." + state)
@@ -215,7 +220,10 @@ def test_a_job_that_has_ended_says_that_it_would_run_again():
         with Tab(server, "#" + job) as page:
             page.click("button.edit")
             page.type("b")
-            server.ctl("pop", "/jobs", "--", "true")
+            follow_up = {"receipt": queues.hold(server, queue="/jobs")[1], "then": [{"action": "append", "key": "/jobs", "value": "next"}]}
+            assert server.ask("POST", "/v2/txn", follow_up).status == 200
+            server.ctl("pop", "/jobs")
+            wait_until_gone(page, job)
             page.activate(".editor button.main")
             said = settle(page)
             assert said.startswith("Not saved. This job has ended") and "run again" in said and server.node(job) is None
@@ -263,7 +271,7 @@ def test_an_undo_moves_a_job_back_whole():
 def test_an_edit_follows_its_job_and_asks_before_it_erases_a_reason():
     def save_and_follow(key, said):
         """Returns the key that the job has now."""
-        page.wait("import('./jobs.js').then(async jobs => (await jobs.refreshJobs([%r]), !jobs.knownJob(%r)))" % (key, key))
+        wait_until_gone(page, key)
         page.activate(".editor button.main")
         assert settle(page).startswith("Not saved. This job %s while you were editing, and is now /q/" % said)
         assert "Create again" not in page.text()

@@ -23,25 +23,29 @@ export async function readTransaction(directory, change) {
 	return {changes, isWhole: changes.length === size};
 }
 
-/* The moves among the CHANGES of one transaction, each `from` one key `to` another. A job keeps its name, unless it is given back, which
- * happens to one at a time. A job that is named after its own index is new. */
+/* The name that the job KEY gets if it is given back: the index of its take, which wrote the claim and then the note. CHANGES delete those. */
+function nameOfTake(key, changes) {
+	const createdIndex = kind => changes.find(({node}) => node.key === `${parentOf(key)}/_copse-${kind}-${nameOf(key)}`)?.node.createdIndex;
+	return String(createdIndex('attempt') - 1 || createdIndex('claim')).padStart(nameOf(key).length, '0');
+}
+
+/* The moves among the CHANGES of one transaction, each `from` one key `to` another. A job keeps its name, unless it is given back. */
 export function movesIn(changes) {
-	const jobs = changes.filter(isJobChange), sources = jobs.filter(isRemoval).map(({node}) => node.key);
-	const targets = jobs.filter(change => !isRemoval(change) && Number(nameOf(change.node.key)) !== change.node.modifiedIndex).map(({node}) => node.key);
-	if (sources.length === 1 && targets.length === 1) return [{from: sources[0], to: targets[0]}];
-	const byName = new Map(targets.map(key => [nameOf(key), key]));
-	return sources.map(from => ({from, to: byName.get(nameOf(from))})).filter(move => move.to);
+	const removals = changes.filter(isRemoval), sources = removals.filter(isJobChange).map(({node}) => node.key);
+	const targets = new Map(changes.filter(change => isJobChange(change) && !isRemoval(change)).map(({node}) => [nameOf(node.key), node.key]));
+	const targetOf = from => targets.get(nameOf(from)) ?? (sources.length === 1 && targets.get(nameOfTake(from, removals)));
+	return sources.map(from => ({from, to: targetOf(from)})).filter(move => move.to);
 }
 
 /* For a job whose KEY is gone. The result has the key that it has `now`, or `hasEnded`, or neither if the history does not tell. */
 export async function followJob(key) {
 	for (let moves = 0; moves <= MOVES_FOLLOWED; moves++) {
 		const [change] = await readHistory(key, 'limit=1');
-		if (!change || (change.kind === 'move' && isRemoval(change))) break;
+		if (!change) break;
 		if (!isRemoval(change)) return moves > 0 ? {now: key} : {};
 		const {changes = []} = mayLeave(change, key) ? await readTransaction(queueOf(key), change) : {};
 		const move = movesIn(changes).find(({from}) => from === key);
-		if (!move) return {hasEnded: true};
+		if (!move) return {hasEnded: !change.kind}; // a rename or an undo may have put it anywhere
 		key = move.to;
 	}
 	return {};

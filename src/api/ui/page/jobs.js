@@ -8,6 +8,7 @@ const KNOWN_MAX = 5000;
 const SEARCHED_KEYS_MAX = 20000; // of a directory that is searched for queues
 const NAME_DIGITS = 20;
 const RANDOM_SUFFIX = /, [0-9a-f]{16}$/; // that copse pop adds to its name
+const OLD_REFUSALS = /invalid value for "(list|retry)"|this is no receipt/; // of 3.2.0, whose error code has other causes too
 const NOT_A_DIRECTORY = 104, INVALID_FIELD = 209; // error codes of the API
 
 const known = new Map(); // by key: the `job`, which is missing if there is none, and the `revision` of the tree at which it was read
@@ -44,7 +45,8 @@ const readQueue = (queue, limit, after) => askQueue(queue, {list: true, ...pageQ
 
 /* For catch(): during an upgrade, the proxy can turn to a member of 3.2.0, which refuses to list one state, and to retry one job. */
 export function ifTooOld(error) {
-	throw error.code === INVALID_FIELD ? new Error('The member that responds is too old for this. It works again once that member is upgraded.') : error;
+	if (error.code !== INVALID_FIELD || !OLD_REFUSALS.test(error.cause)) throw error;
+	throw new Error('The member that responds is too old for this. It works again once that member is upgraded.');
 }
 
 /* Returns up to LIMIT `jobs` in STATE after the key AFTER, and whether there are `more`. They also have the beginning of their values. */
