@@ -6,21 +6,16 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "data/store/edit.h"
+#include "data/store/job_keys.h"
 #include "data/store/node.h"
+#include "data/store/path.h"
 #include "data/store/read.h"
-
-#include <inttypes.h>
+#include "data/store/tree.h"
 
 /* Of a note and a reason. It is longer than any claim. */
 #define NOTE_TTL_S (2 * (uint64_t)QUEUE_DELAY_MAX_S)
 
 /* ---- reading ---- */
-
-static const struct node *node_at(const struct version *v, struct span key, const char *prefix)
-{
-    SCOPED(buf) text = {0};
-    return edit_node_at(version_root(v), queue_key_with(key, prefix, &text));
-}
 
 static struct span text_beside(const struct node *job, const struct node *n)
 {
@@ -56,12 +51,16 @@ uint64_t job_ttl_left_s(const struct api_call *call, const struct node *n)
 
 struct job job_at(const struct api_call *call, struct span key)
 {
-    const struct version *v = view_version(call->view);
+    const struct node *queue =
+        edit_node_at(version_root(view_version(call->view)), path_parent(key));
+    struct span name = path_name(key);
     struct job job = {.key = key,
-                      .node = node_at(v, key, ""),
-                      .claim = node_at(v, key, QUEUE_CLAIM_PREFIX),
-                      .note = node_at(v, key, QUEUE_NOTE_PREFIX),
-                      .reason = node_at(v, key, QUEUE_REASON_PREFIX)};
+                      .node = queue != NULL && node_is_dir(queue)
+                                  ? tree_find(node_body(queue)->kids, name)
+                                  : NULL,
+                      .claim = job_keys_find(queue, QUEUE_CLAIM, name),
+                      .note = job_keys_find(queue, QUEUE_NOTE, name),
+                      .reason = job_keys_find(queue, QUEUE_REASON, name)};
     job.facts = job_read_note(job.node, job.note);
     job.ttl_s = job_ttl_left_s(call, job.node);
     return job;
@@ -94,14 +93,19 @@ bool job_admit_queue(const struct api_call *call, struct span queue, bool writes
             api_admit(call, &(struct grant_ask){GRANT_WRITE, inside, .recursive = true}, out));
 }
 
-bool job_refuse_queue(struct span queue, struct api_result *out)
+static bool has_room_for_jobs(struct span queue)
 {
     SCOPED(buf) job = {0}, text = {0};
-    struct span longest = queue_key_with(queue_key_at(queue, 0, &job),
-                                         QUEUE_FAILED_PREFIX QUEUE_REASON_PREFIX, &text);
+    return queue.len < LIMIT_PATH_DEPTH /* and so far from both limits */ ||
+           api_is_clean_path(queue_key_with(queue_key_at(queue, 0, &job),
+                                            QUEUE_FAILED_PREFIX QUEUE_REASON_PREFIX, &text));
+}
+
+bool job_refuse_queue(struct span queue, struct api_result *out)
+{
     if (queue.len <= 1) /* as from an empty variable */
         api_error(&out->reply, V2_INVALID_FIELD, SPAN("name a queue, as in /v2/pop/jobs"), 0);
-    else if (!api_is_clean_path(longest))
+    else if (!has_room_for_jobs(queue))
         api_error(&out->reply, V2_INVALID_FIELD, SPAN("the key of the queue is too long"), 0);
     else
         return false;
@@ -110,17 +114,27 @@ bool job_refuse_queue(struct span queue, struct api_result *out)
 
 /* ---- planning ---- */
 
+static char *allocate(struct job_txn *t, size_t bytes)
+{
+    if (bytes <= sizeof t->first_copies - t->first_bytes) {
+        t->first_bytes += bytes;
+        return t->first_copies + t->first_bytes - bytes;
+    }
+    t->copies = mem_grow(t->copies, t->n_copies, sizeof *t->copies);
+    return t->copies[t->n_copies++] = mem_alloc(bytes);
+}
+
 struct span job_txn_copy(struct job_txn *t, struct span text)
 {
-    t->copies = mem_grow(t->copies, t->n_copies, sizeof *t->copies);
-    t->copies[t->n_copies] = mem_dup(text.ptr, text.len);
-    return span_make(t->copies[t->n_copies++], text.len);
+    char *room = allocate(t, text.len);
+    if (text.len > 0)
+        memcpy(room, text.ptr, text.len);
+    return span_make(room, text.len);
 }
 
 static struct span key_with(struct job_txn *t, struct span key, const char *prefix)
 {
-    SCOPED(buf) text = {0};
-    return job_txn_copy(t, queue_key_with(key, prefix, &text));
+    return job_txn_copy(t, queue_key_with(key, prefix, &t->scratch));
 }
 
 static void require(struct job_txn *t, struct span key, const struct node *n)
@@ -180,8 +194,12 @@ static uint64_t note_ttl_s(const struct job_txn *t)
 void job_txn_note(struct job_txn *t, struct span key, struct job_note note, enum op_exist exist)
 {
     SCOPED(buf) text = {0};
-    buf_printf(&text, "%" PRIu64 "/%" PRIu64 " %" PRIu64 " ", note.attempts, note.limit,
-               note.due_s);
+    buf_u64(&text, note.attempts);
+    buf_char(&text, '/');
+    buf_u64(&text, note.limit);
+    buf_char(&text, ' ');
+    buf_u64(&text, note.due_s);
+    buf_char(&text, ' ');
     buf_span(&text, note.worker);
     put_beside(t, key, QUEUE_NOTE_PREFIX, buf_as_span(&text), note_ttl_s(t), exist);
 }
@@ -255,4 +273,5 @@ void job_txn_fini(struct job_txn *t)
         mem_free(t->copies[--t->n_copies]);
     mem_free(t->copies);
     t->copies = NULL;
+    buf_fini(&t->scratch);
 }

@@ -30,6 +30,7 @@ uint64_t job_now_s(const struct api_call *call);
 /* The seconds that a key has left, or 0 if it has no TTL. `n` may be NULL. */
 uint64_t job_ttl_left_s(const struct api_call *call, const struct node *n);
 
+/* `key` ends with the name of a job. */
 struct job job_at(const struct api_call *call, struct span key);
 /* The state of the job that has this claim, which may be NULL. */
 enum queue_state job_state_by(const struct node *claim);
@@ -47,8 +48,11 @@ bool job_refuse_queue(struct span queue, struct api_result *out);
 struct job_txn {
     struct txn txn;
     uint64_t job_ttl_s; /* of the job that it has required last: a note or reason ends with that */
-    void **copies;
+    char first_copies[512]; /* enough for a usual job, which so needs no allocation */
+    size_t first_bytes;
+    char **copies; /* those that have not fitted */
     size_t n_copies;
+    struct buf scratch;
 };
 
 /* Adds the conditions that the job, its claim and its note are unchanged. */

@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "base/proto/queue_names.h"
+#include "data/store/job_keys.h"
 #include "data/store/node.h"
 #include "data/store/read.h"
 
@@ -111,7 +112,7 @@ static struct choice choose_in_window(const struct search *s, struct job_walk *w
             old_count = job->modified <= s->old_index ? count : old_count;
             continue;
         }
-        const struct node *note = job_walk_note(w, job);
+        const struct node *note = job_keys_find(w->dir, QUEUE_NOTE, node_key(job));
         bool is_tried = job_read_note(job, note).attempts > 0;
         uint64_t since_index = is_tried ? note->created : job->modified;
         if (since_index < best.since_index)

@@ -1,14 +1,12 @@
 #include "api/queue/job_walk.h"
 
+#include "base/check.h"
 #include "base/hash.h"
 #include "data/store/edit.h"
 #include "data/store/node.h"
 #include "data/store/tree.h"
 
-#include <stdio.h>
-
 #define LONG_RUN_JOBS 128 /* fewer are passed faster than they are looked up */
-#define NAME_BYTES    64
 
 /* ---- the walk ---- */
 
@@ -26,8 +24,10 @@ static struct span name_in_claim(const struct node *claim)
 /* Jobs and claims have the same order, so one walk through each pairs them. */
 static void seek_claims(struct job_walk *w, struct span name)
 {
-    char text[NAME_BYTES];
-    snprintf(text, sizeof text, QUEUE_CLAIM_PREFIX "%.*s", (int)name.len, name.ptr);
+    char text[sizeof QUEUE_CLAIM_PREFIX + QUEUE_NAME_DIGITS] = QUEUE_CLAIM_PREFIX;
+    CP_ASSERT(name.len <= QUEUE_NAME_DIGITS);
+    if (name.len > 0)
+        memcpy(text + strlen(QUEUE_CLAIM_PREFIX), name.ptr, name.len);
     (void)read_children_from(&w->claims, w->dir, span_of(text));
     w->claim = read_next(&w->claims);
 }
@@ -85,13 +85,6 @@ const struct node *job_walk_next_claimed(struct job_walk *w, const struct node *
             return job;
     }
     return NULL;
-}
-
-const struct node *job_walk_note(const struct job_walk *w, const struct node *job)
-{
-    char name[sizeof QUEUE_NOTE_PREFIX + QUEUE_NAME_DIGITS] = QUEUE_NOTE_PREFIX;
-    memcpy(name + strlen(QUEUE_NOTE_PREFIX), node_key(job).ptr, QUEUE_NAME_DIGITS);
-    return tree_find(node_body(w->dir)->kids, span_make(name, sizeof name - 1));
 }
 
 /* ---- runs of claimed jobs ---- */

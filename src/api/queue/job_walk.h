@@ -31,7 +31,7 @@ struct job_walk {
 
 /* Returns false if `queue` is no directory. The walk is then empty. */
 bool job_walk_begin(struct job_walk *w, const struct version *v, struct span queue);
-/* Goes on after the job with that name, whether there is one or not. */
+/* Goes on after the job with that name, whether there is one or not. The name may be empty. */
 void job_walk_seek(struct job_walk *w, struct span name);
 /* Returns the next job, or NULL. Sets `*claim`, to NULL if the job is free. */
 const struct node *job_walk_next(struct job_walk *w, const struct node **claim);
@@ -39,5 +39,3 @@ const struct node *job_walk_next_free(struct job_walk *w, struct job_runs *runs)
 /* Returns the next job that has a claim, and sets `*claim`. It passes no free job, and so cannot be
  * mixed with the two functions above. */
 const struct node *job_walk_next_claimed(struct job_walk *w, const struct node **claim);
-/* Looks up the note of a job of the queue. Returns NULL if it has none. */
-const struct node *job_walk_note(const struct job_walk *w, const struct node *job);

@@ -41,7 +41,13 @@ bool path_is_clean(struct span path)
         return false;
     if (path.len == 1)
         return true;
-    return path.ptr[path.len - 1] != '/' && memmem(path.ptr, path.len, "//", 2) == NULL;
+    /* memmem would first build a table, and each member checks each path of the log. */
+    const char *last = path.ptr + path.len - 1;
+    for (const char *slash = path.ptr; slash != NULL;
+         slash = memchr(slash + 1, '/', (size_t)(last - slash)))
+        if (slash == last || slash[1] == '/')
+            return false;
+    return true;
 }
 
 bool path_below(struct span path, struct span dir)

@@ -4,6 +4,7 @@
 #include "cluster/engine/requests/writes.h"
 #include "data/codec/txn.h"
 #include "data/store/edit.h"
+#include "data/store/job_keys.h"
 #include "data/store/node.h"
 #include "data/store/path.h"
 #include "data/store/read.h"
@@ -52,14 +53,24 @@ static bool leads(const struct job_leftovers *l)
     return l->state->consensus != NULL && consensus_role(l->state->consensus) == CONSENSUS_LEADER;
 }
 
+/* This runs for each job that is done, and so is cheaper than a plan. */
+static bool has_hidden_key(struct store *store, struct span job)
+{
+    const struct node *queue =
+        edit_node_at(version_root(store_pin(store, ENGINE_SLOT)), path_parent(job));
+    bool has = false;
+
+    for (enum queue_kind kind = QUEUE_CLAIM; kind < QUEUE_HIDDEN_KEYS && !has; kind++)
+        has = job_keys_find(queue, kind, path_name(job)) != NULL;
+    store_unpin(store, ENGINE_SLOT);
+    return has;
+}
+
 void job_leftovers_note(struct job_leftovers *l, struct span key)
 {
     if (!queue_is_job_name(path_name(key)) || !leads(l) || l->jobs.len >= NOTED_BYTES_MAX)
         return;
-
-    SCOPED(cleanup) c = {0};
-
-    if (plan(&c, l->state->store, key)) {
+    if (has_hidden_key(l->state->store, key)) {
         buf_span(&l->jobs, key);
         buf_add(&l->jobs, &key.len, sizeof key.len);
     }
