@@ -86,7 +86,7 @@ def test_mk_retries_after_a_lost_response_only_with_an_id():
         (job,) = listed(m)
         again = m.ctl(*words)
         assert (again.stdout, m.ctl(*words, "-q").stderr) == ("", "") and job["key"] in again.stderr
-        assert json.loads(m.ctl("-o", "json", *words).stdout)["node"]["key"] == job["key"]
+        assert json.loads(m.ctl("-o", "json", *words).stdout) == duplicate_of(job["key"])
         assert m.ctl("mk", "--in-order", "--id=2", "--window", "720h", "--delay", "1h", "q/", "new").stdout == "new\n"
         gateway.before("POST /v2/keys", LOST).ctl("mk", "--in-order", "/q", "plain", status=4)
         refused = gateway.before(TXN, LOST).before(TXN, (400, '{"errorCode":209}')).ctl(*words, status=4)
