@@ -1,14 +1,17 @@
 #!/usr/bin/env python3
 # suites: release
-"""cluster.py [TEST...] - the web page on three members, over TLS and through the proxy."""
+"""cluster.py [TEST...] - the web page on three members, over TLS, through the proxy, and during an upgrade."""
 import pathlib
 import sys
 
 from lib.cluster import Cluster
 from lib.harness import wait_for
-from lib.member import Proxy, free_url
+from lib.member import Member, Proxy, free_url
+from lib.released_program import NEWEST, released_program
 from system.alerts.helpers.certificate_files import Files
+from system.pop.helpers import queues
 from system.ui.browser import CTRL
+from system.ui.helpers.jobs import add_job
 from system.ui.helpers.tab import Tab, final_offers, go, look_at, main, put, retype, says, settle, sign_in, undo
 
 LINKS = "[...document.querySelectorAll('.forgotten a')].map(e => e.href).sort()"
@@ -174,6 +177,32 @@ def test_the_link_to_a_member_that_remembers_keeps_tls_and_asks_for_the_login():
             log_in()
             undo(page, "Undo this deletion")
             member.has("/app/f", "1")
+
+
+def test_the_last_release_under_an_open_page_shows_the_numbers_and_no_rows():
+    """During an upgrade, the proxy can turn to such a member."""
+    def restart(program):
+        server.stop()
+        server.program = program
+        server.start()
+
+    old_program = released_program(NEWEST)
+    with Member() as server:
+        for _ in range(2):
+            add_job(server)
+            assert server.ask("PUT", queues.hold(server, queue="/jobs")[1], "failed=true").status == 204
+        with Tab(server, "#/jobs", expected=("status of 4", "status of 5", "net::ERR_")) as page:
+            page.activate(".jobs .wake")
+            restart(old_program)
+            page.activate("dialog .main")
+            assert settle(page).startswith("The member that responds is too old") and queues.numbers(server, "/jobs") == [0, 0, 0, 2]
+            page.activate("dialog .cancel")
+            add_job(server)
+            says(page, ".queue", "Queue: 1 waiting, 0 running, 0 delayed, 2 failed")
+            says(page, ".unlisted", "The failed jobs cannot be listed. The member that responds is too old")
+            assert not page.run("!!document.querySelector('.jobs')")
+            restart(Member.program)
+            page.wait("document.querySelectorAll('.jobs .wake').length === 2")
 
 
 if __name__ == "__main__":

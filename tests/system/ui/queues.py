@@ -5,7 +5,6 @@ import re
 import sys
 
 from lib.member import Member
-from lib.released_program import NEWEST, released_program
 from system.pop.helpers import queues
 from system.ui.helpers.jobs import add_job, curl_worker_of, worker_of
 from system.ui.helpers.tab import UNDO_OFFERS, Tab, final_offers, go, look_at, main, nodes_of, put, retype, says, settle, show_values, undo
@@ -391,32 +390,6 @@ def test_one_job_is_retried_run_now_or_deleted():
             page.wait(VALUES + " === 'a'")
             for button in ".jobs .wake", "button.retry":
                 assert "has another job of this name" in act(button) and server.get(failed["a"]) == "a"
-
-
-def test_the_last_release_under_an_open_page_shows_the_numbers_and_no_rows():
-    """During an upgrade, the proxy can turn to such a member."""
-    def restart(program):
-        server.stop()
-        server.program = program
-        server.start()
-
-    old_program = released_program(NEWEST)
-    with Member() as server:
-        for _ in range(2):
-            add_job(server)
-            settle_job(server, "failed=true")
-        with Tab(server, "#/jobs", expected=("status of 4", "status of 5", "net::ERR_")) as page:
-            page.activate(".jobs .wake")
-            restart(old_program)
-            page.activate("dialog .main")
-            assert settle(page).startswith("The member that responds is too old") and queues.numbers(server, "/jobs") == [0, 0, 0, 2]
-            page.activate("dialog .cancel")
-            add_job(server)
-            says(page, ".queue", "Queue: 1 waiting, 0 running, 0 delayed, 2 failed")
-            says(page, ".unlisted", "The failed jobs cannot be listed. The member that responds is too old")
-            assert page.run(ROWS) == []
-            restart(Member.program)
-            page.wait(VALUES + " === 'a,a'")
 
 
 if __name__ == "__main__":
