@@ -1,4 +1,5 @@
-/* Tells which edits by hand a change will end, as far as the reports show that. */
+/* Tells which edits by hand a change will end, and which stay on a named canary, as far as the
+ * reports show that. */
 #include "deliver/push/canary_priv.h"
 
 #include "client/servers/reply.h"
@@ -41,17 +42,42 @@ static bool touches(const struct fleet *fleet, const struct report *report, cons
     return false;
 }
 
-/* Any key can change a rendered file. `out` borrows the paths. */
-static void add_touched(const struct fleet *fleet, const struct report *report,
-                        const struct report_files *files, ends_fn *ends, struct report_files *out)
+static void add_path(struct report_files *files, const char *path)
+{
+    files->count++;
+    if (files->paths_count < REPORT_PATHS_MAX)
+        files->paths[files->paths_count++] = path;
+}
+
+/* Any key can change a rendered file. The results borrow the paths. */
+static void sort_files(const struct fleet *fleet, const struct report *report,
+                       const struct report_files *files, ends_fn *ends, struct report_files *ended,
+                       struct report_files *staying)
 {
     for (size_t i = 0; i < files->paths_count; i++) {
-        if (!report->renders && !touches(fleet, report, files->paths[i], ends))
-            continue;
-        out->count++;
-        if (out->paths_count < REPORT_PATHS_MAX)
-            out->paths[out->paths_count++] = files->paths[i];
+        bool is_ended = report->renders || touches(fleet, report, files->paths[i], ends);
+
+        add_path(is_ended ? ended : staying, files->paths[i]);
     }
+}
+
+static bool is_named(const struct fleet *fleet, const struct fleet_machine *machine)
+{
+    for (size_t i = 0; i < fleet->pools_count; i++) {
+        if (fleet->pools[i].kind == FLEET_BY_NAME && fleet->pools[i].members[0] == machine)
+            return true;
+    }
+    return false;
+}
+
+/* push chooses a machine with edits last, but --canary-on takes the one that it is told to. */
+static void warn_of_staying(struct buf *out, const struct fleet_machine *machine,
+                            const struct report_files *staying)
+{
+    buf_printf(out,
+               "Warning: the canary %s tries this change beside its local edits: ", machine->name);
+    report_files_name(out, staying);
+    buf_lit(out, ". The change may fail on machines without them\n");
 }
 
 void canary_warn_of_edits(struct buf *out, const struct fleet *fleet,
@@ -62,13 +88,15 @@ void canary_warn_of_edits(struct buf *out, const struct fleet *fleet,
     bool has_unnamed =
         report->edited.count > report->edited.paths_count ||
         (report->state == REPORT_EDITED && report->edited.count + report->added.count == 0);
-    struct report_files ended = {0};
+    struct report_files ended = {0}, staying = {0};
 
     if (report_is_foreign(report, fleet->cluster))
         return;
-    add_touched(fleet, report, &report->edited, ends_edit, &ended);
+    sort_files(fleet, report, &report->edited, ends_edit, &ended, &staying);
     if (!report->renders) /* a template seldom makes a file of that name */
-        add_touched(fleet, report, &report->added, ends_added_file, &ended);
+        sort_files(fleet, report, &report->added, ends_added_file, &ended, &staying);
+    if (staying.count > 0 && is_named(fleet, machine))
+        warn_of_staying(out, machine, &staying);
     if (ended.count == 0 && !has_unnamed)
         return;
 
