@@ -91,8 +91,8 @@ void deleted_directory_take(struct state_dir state, const struct recipe *recipe,
         return;
     if (!recipe->allow_empty) {
         content_refuse(input->key,
-                       "the directory has been deleted, and its files stay; use --allow-empty if "
-                       "they are meant to go",
+                       "the directory has been deleted, and its files stay; use --allow-empty "
+                       "with pull if they are meant to go",
                        why);
         return;
     }

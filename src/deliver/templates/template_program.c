@@ -63,7 +63,9 @@ enum exit_status template_check_output(const struct template_job *job, const cha
 {
     if (job->in->recipe->allow_empty || !template_is_blank(output))
         return EXIT_FINE;
-    err_set(e, ERR_USAGE, "%s printed nothing; use --allow-empty if that is intended", purpose);
+    err_set(e, ERR_USAGE,
+            "%s printed nothing; use --allow-empty with pull, run or render if that is intended",
+            purpose);
     return EXIT_ARGUMENTS;
 }
 
