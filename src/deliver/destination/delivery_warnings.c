@@ -28,12 +28,12 @@ void delivery_name_some(struct buf *out, struct span paths)
     report_files_name(out, &files);
 }
 
-static bool matches_a_file(const struct files_rule *rule, const struct files *files)
+static bool matches_a_file(const struct files_rule *rule, const struct round_plan *plan)
 {
-    const struct tree_node *top = files->content;
+    const struct tree_node *top = plan->input.content;
 
     for (const struct tree_node *node = top; node < top + top->count; node++) {
-        struct span path = node == top ? span_of(files->name) : content_path(top, node);
+        struct span path = node == top ? span_of(plan->input.rules.name) : content_path(top, node);
 
         if (!node->is_dir && files_rule_matches(rule, path))
             return true;
@@ -41,26 +41,27 @@ static bool matches_a_file(const struct files_rule *rule, const struct files *fi
     return false;
 }
 
-void delivery_warn_of_options(struct delivery *d, const struct files *files)
+void delivery_warn_of_options(struct delivery *d, const struct round_plan *plan)
 {
     const struct delivery_settings *s = d->settings;
+    const struct tree_node *content = plan->input.content;
     SCOPED(buf) patterns = {0};
 
-    if (files->content == NULL)
+    if (content == NULL)
         return;
     /* A mount of the file goes stale now, so a script hears of it too. */
-    if (s->in_place && !files->content->is_dir && (s->warns || files->differ))
+    if (s->in_place && !content->is_dir && (s->warns || plan->differs))
         warn_once(d, WARN_ONE_FILE,
                   "--in-place does nothing for a single file, and a mount of the file keeps the "
                   "old content; mount its directory instead");
-    if (s->exclude.count > 0 && !files->content->is_dir && (s->warns || files->differ))
+    if (s->exclude.count > 0 && !content->is_dir && (s->warns || plan->differs))
         warn_once(d, WARN_EXCLUDE, "--exclude does nothing for a single file");
-    if ((s->warns || files->differ) && destination_can_lose_state(&d->destination))
+    if ((s->warns || plan->differs) && destination_can_lose_state(&d->destination))
         warn_once(
             d, WARN_STATE,
             "is a mount point, and its state is outside. A new container would lose the state "
             "and refuse these files, so give the destination as --state-dir too");
-    if (files->differ && destination_loses_group(&d->destination, files))
+    if (plan->differs && destination_loses_group(&d->destination, plan))
         warn_once(d, WARN_GROUP,
                   "files cannot get the group that their directory gives to new files; add this "
                   "user to that group");
@@ -71,7 +72,7 @@ void delivery_warn_of_options(struct delivery *d, const struct files *files)
     for (size_t i = 0; i < s->access.rules_count; i++) {
         const struct files_rule *rule = &s->access.rules[i];
 
-        if (!matches_a_file(rule, files))
+        if (!matches_a_file(rule, plan))
             buf_printf(&patterns, "%s%.*s", patterns.len > 0 ? ", " : "--mode: no file matches ",
                        (int)rule->pattern.len, rule->pattern.ptr);
     }
@@ -81,7 +82,7 @@ void delivery_warn_of_options(struct delivery *d, const struct files *files)
     for (size_t i = 0; i < s->access.owners_count; i++) {
         const struct files_rule rule = {.pattern = s->access.owners[i].pattern};
 
-        if (!matches_a_file(&rule, files))
+        if (!matches_a_file(&rule, plan))
             buf_printf(&patterns, "%s%.*s", patterns.len > 0 ? ", " : "--owner: no file matches ",
                        (int)rule.pattern.len, rule.pattern.ptr);
     }
@@ -89,15 +90,18 @@ void delivery_warn_of_options(struct delivery *d, const struct files *files)
         warn_once(d, WARN_OWNER, buf_cstr(&patterns));
 }
 
-void delivery_warn_of_steps(struct delivery *d)
+void delivery_warn_of_steps(struct delivery *d, const struct round_change *change)
 {
     SCOPED(buf) text = {0};
 
     buf_lit(&text, "the directory cannot be exchanged ");
-    if (d->destination.unlinked.len > 0) {
+    if (change->unlinked.len > 0) {
+        SCOPED(buf) path = {0};
+
+        buf_span(&path, buf_as_span(&change->unlinked));
+        buf_char(&path, '\0');
         buf_lit(&text, "while it holds ");
-        delivery_name_some(
-            &text, span_make(buf_cstr(&d->destination.unlinked), d->destination.unlinked.len));
+        delivery_name_some(&text, buf_as_span(&path));
     } else {
         buf_lit(&text, "here");
     }
@@ -106,15 +110,15 @@ void delivery_warn_of_steps(struct delivery *d)
 }
 
 /* --shared expects them, except when a lost state may have left the file of a deleted key. */
-void delivery_name_others(struct delivery *d, bool tells)
+void delivery_name_added(struct delivery *d, bool tells)
 {
     SCOPED(buf) names = {0};
 
-    if (!d->settings->is_shared || destination_adopts(&d->destination))
-        delivery_name_some(&names, buf_as_span(&d->destination.others));
-    if (tells && names.len > 0 && !span_eq(buf_as_span(&names), buf_as_span(&d->others)))
+    if (!d->settings->is_shared || (d->settings->adopts && destination_is_first(&d->destination)))
+        delivery_name_some(&names, buf_as_span(&d->added));
+    if (tells && names.len > 0 && !span_eq(buf_as_span(&names), buf_as_span(&d->named)))
         fprintf(stderr, "Warning: %s: not written by pull, and left in place: %s\n",
                 d->settings->dest, buf_cstr(&names));
-    buf_clear(&d->others);
-    buf_span(&d->others, buf_as_span(&names));
+    buf_clear(&d->named);
+    buf_span(&d->named, buf_as_span(&names));
 }

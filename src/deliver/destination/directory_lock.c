@@ -19,10 +19,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define VARIABLE      "copse_turn"
-#define PAUSE_MIN_MS  10
-#define PAUSE_MAX_MS  50
-#define CLAIM_WAIT_MS 200 /* so that one of two pulls that start together wins */
+#define VARIABLE        "copse_turn"
+#define PAUSE_MIN_MS    10
+#define PAUSE_MAX_MS    50
+#define RESERVE_WAIT_MS 200 /* so that one of two pulls that start together wins */
 
 /* Returns 0, EAGAIN or another errno. */
 static int try_to_take(int fd, off_t byte)
@@ -91,11 +91,11 @@ void directory_lock_release(struct directory_lock *l)
     *l = (struct directory_lock){0};
 }
 
-bool directory_lock_claim(int dir, const char *name)
+bool directory_lock_reserve(int dir, const char *name)
 {
     /* All versions must agree on this byte. */
     off_t byte = (off_t)(hash_keyed((const uint64_t[]){0, 0}, span_of(name)) >> 2) + 1;
-    int errnum = wait_to_take(dir, byte, CLAIM_WAIT_MS);
+    int errnum = wait_to_take(dir, byte, RESERVE_WAIT_MS);
 
     return errnum != ETIMEDOUT && errnum != EINTR;
 }

@@ -18,6 +18,6 @@ int directory_lock_take(struct directory_lock *l, int dir, uint64_t wait_ms,
                         struct err *e) CP_MUST_CHECK;
 void directory_lock_release(struct directory_lock *l);
 
-/* Claims one name in `dir` until that descriptor is closed. This does not affect the lock above.
- * Returns false if another process has claimed it, and true where directories have no locks. */
-bool directory_lock_claim(int dir, const char *name);
+/* Reserves one name in `dir` until that descriptor is closed. This does not affect the lock above.
+ * Returns false if another process has reserved it, and true where directories have no locks. */
+bool directory_lock_reserve(int dir, const char *name);

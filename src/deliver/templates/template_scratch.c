@@ -62,13 +62,10 @@ int template_write_scratch(struct template_job *job, const char *directory, stru
         wrap_jq_files(job, &needed);
 
     struct tree_node *content = content_from_document(needed.nodes, top->place.origin, &keys);
-    struct files files = {
-        .content = content, .access = &(struct files_access){0}, .is_scratch = true};
-    int rc = files_compare(&files, AT_FDCWD, directory, e);
+    int rc = files_check_names(content, e);
 
     if (rc == 0)
-        rc = files_write(&files, AT_FDCWD, directory, e);
-    files_fini(&files); /* it reads the content */
+        rc = files_write(content, &(struct files_access){0}, directory, e);
     mem_free(content);
     return rc == 0 ? 0 : err_wrap(e, "templates in $TMPDIR");
 }

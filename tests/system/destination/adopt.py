@@ -115,7 +115,8 @@ def test_a_dry_run_shows_the_adoption_and_changes_nothing():
         before = content(m.home)
         done = m.pull("--adopt", "--dry-run", "--diff")
         assert "would be adopted:\n  main\n  off\n  on\n" in done.stderr and "--- off/old\n+++ /dev/null" in done.stdout
-        assert "-(a symbolic link to ../main)\n+new" in done.stdout and content(m.home) == before
+        assert "Files on/site and on/site differ" in done.stdout and content(m.home) == before, "it gets the mode 640 of its target"
+        assert "-(a symbolic link to ../main)\n+new" in m.pull("--adopt", "--dry-run", "--diff", "--show-closed").stdout
 
 
 def test_shared_takes_its_files_back_after_a_lost_state():

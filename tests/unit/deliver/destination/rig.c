@@ -1,7 +1,7 @@
 #include "rig.h"
 
 #include "client/program/shell.h"
-#include "deliver/files/files.h"
+#include "deliver/files/file_tree.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

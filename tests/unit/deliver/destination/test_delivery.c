@@ -2,8 +2,6 @@
 #include "client/program/prober.h"
 #include "client/program/shell.h"
 #include "deliver/destination/delivery.h"
-#include "deliver/destination/edits.h"
-#include "deliver/files/files_survey.h"
 #include "rig.h"
 
 #include <errno.h>
@@ -146,17 +144,29 @@ static const struct tree_node tree[] = {{.key = SPAN("/web"), .is_dir = true, .c
 
 static bool would_change(struct delivery *d, const struct tree_node *content)
 {
-    bool changes;
+    SCOPED(round_survey) survey = {0};
 
-    ck_assert_int_eq(delivery_would_change(d, content, &changes, &e), 0);
-    return changes;
+    ck_assert_int_eq(delivery_survey(d, &(struct delivery_round){.content = content}, &survey, &e),
+                     0);
+    return survey.plan.differs || delivery_must_reload(d);
 }
 
 static enum exit_status deliver(struct delivery *d, const struct tree_node *content)
 {
-    enum exit_status status = delivery_put(d, content, NULL, &e);
+    const struct delivery_round round = {.content = content};
+    enum exit_status status = delivery_put(d, &round, &e);
 
-    return status == EXIT_FINE ? delivery_reload(d, &e) : status;
+    return status == EXIT_FINE ? delivery_reload(d, &round, &e) : status;
+}
+
+static struct inputs *read_files(struct delivery *d)
+{
+    SCOPED(round_survey) survey = {0};
+    struct inputs *files;
+
+    ck_assert_int_eq(delivery_survey(d, &(struct delivery_round){.content = tree}, &survey, &e), 0);
+    ck_assert_int_eq(destination_read_files(&d->destination, &survey.plan, false, &files, &e), 0);
+    return files;
 }
 
 TEST(edits_are_found)
@@ -188,7 +198,7 @@ TEST(edits_are_found)
         ck_assert_msg(delivery_inspect(&d) == cases[i].state, "%s", cases[i].command);
         ck_assert(would_change(&d, tree) == !cases[i].lasts);
         if (cases[i].lasts)
-            ck_assert_int_eq(edits_release(&d.destination, &e), 0);
+            ck_assert_int_eq(destination_release_edits(&d.destination, &e), 0);
     }
     delivery_close(&d);
 }
@@ -199,12 +209,11 @@ TEST(what_was_read_is_a_way_back)
     const struct delivery_settings settings = {
         .dest = "dest", .reload = "test ! -e broken", .watches = true};
     struct delivery d = {.settings = &settings};
-    struct inputs *nothing, *before;
+    struct inputs *nothing = read_files(&d), *before;
 
-    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", NULL, &nothing, &e), 0);
     ck_assert_ptr_null(nothing->items[0].content);
     ck_assert_int_eq(deliver(&d, tree), EXIT_FINE);
-    ck_assert_int_eq(files_survey_read(AT_FDCWD, "dest", NULL, &before, &e), 0);
+    before = read_files(&d);
     sh("touch broken");
     ck_assert_int_eq(deliver(&d, &empty), EXIT_COMMAND);
     ck_assert(d.has_replaced && d.failed_step == DELIVERY_RELOAD && would_change(&d, &empty));

@@ -1,6 +1,5 @@
 /* What a mirror takes for its own, and what it leaves to others. */
 #include "deliver/destination/mirror.h"
-#include "deliver/destination/written_names.h"
 #include "rig.h"
 
 #include <errno.h>
@@ -8,7 +7,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-static struct spared spared;
+static struct ledger ledger;
 static int here;
 static struct err e;
 static int stuck_errno;
@@ -26,13 +25,13 @@ static void setup(void)
 {
     enter_home();
     here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    spared = (struct spared){.written = json_object()};
+    ledger = (struct ledger){0};
 }
 
 static void teardown(void)
 {
     stuck_errno = 0;
-    json_decref(spared.written);
+    ledger_fini(&ledger);
     close(here);
     leave_home();
 }
@@ -47,7 +46,12 @@ static struct mirror_end at(const char *name)
 static void pull_has_written(const char *paths)
 {
     for (struct span rest = span_of(paths); rest.len > 0;)
-        ck_assert_int_eq(written_names_add(&spared, span_cut(&rest, ' '), &e), 0);
+        ledger_set_owner(&ledger, span_cut(&rest, ' '), OWNER_PULL);
+}
+
+static enum ledger_owner owner_of(const char *path)
+{
+    return ledger_get(&ledger, span_of(path)).owner;
 }
 
 /* PATHS is all that is in the directory TOP, in order. */
@@ -86,15 +90,16 @@ TEST(a_lookalike_does_not_count_as_written)
 TEST(a_directory_becomes_ours_only_when_we_write_it)
 {
     pull_has_written("dir/a");
-    ck_assert(json_is_false(json_object_get(spared.written, "dir")));
+    ck_assert(owner_of("dir") == OWNER_SHARED);
     pull_has_written("dir"); /* others have removed it, and pull makes it again */
-    ck_assert(spared_is_written(&spared, "dir"));
+    ck_assert(owner_of("dir") == OWNER_PULL);
 }
 
 static int change_shared(bool is_undo)
 {
-    spared.is_shared = true;
-    return mirror_change(here, &spared, (struct mirror_change){at("before"), at("after"), is_undo},
+    const struct mirror_scope scope = {.ledger = &ledger, .is_shared = true};
+
+    return mirror_change(here, &scope, (struct mirror_change){at("before"), at("after"), is_undo},
                          at("dest"), &e);
 }
 
@@ -106,7 +111,7 @@ TEST(a_shared_change_stops_at_a_name_that_others_have_taken)
     ck_assert_int_ne(change_shared(false), 0);
     sh("grep -q theirs dest/m");
     has("dest", "'a m old'");
-    ck_assert(spared_is_written(&spared, "a") && !spared_is_written(&spared, "m"));
+    ck_assert(owner_of("a") == OWNER_PULL && owner_of("m") == OWNER_OTHERS);
 }
 
 TEST(a_shared_undo_shares_directories_and_replaces_nothing_of_others)
@@ -127,8 +132,7 @@ TEST(only_an_equal_file_is_set_aside_once)
     sh("mkdir -p tree/dir aside/file; touch tree/own tree/file aside/dir tree/same aside/same; "
        "echo 1 >tree/text; echo 2 >aside/text");
     pull_has_written("own");
-    ck_assert_int_eq(
-        mirror_set_aside(spared.written, at("tree"), NULL, at("aside"), &has_others, &e), 0);
+    ck_assert_int_eq(mirror_set_aside(&ledger, at("tree"), NULL, at("aside"), &has_others, &e), 0);
     ck_assert(has_others);
     has("aside", "'dir dir.'*' file file.'*' same text text.'*");
     sh("test ! -e tree");
@@ -143,9 +147,8 @@ TEST(our_file_is_set_aside_only_if_we_may_not_remove_it, .times = 3)
     sh("mkdir tree aside; touch tree/own tree/stuck");
     pull_has_written("own stuck");
     stuck_errno = errnos[_i];
-    ck_assert_int_eq(
-        mirror_set_aside(spared.written, at("tree"), NULL, at("aside"), &has_others, &e) == 0,
-        is_forbidden);
+    ck_assert_int_eq(mirror_set_aside(&ledger, at("tree"), NULL, at("aside"), &has_others, &e) == 0,
+                     is_forbidden);
     ck_assert_int_eq(has_others, is_forbidden);
     has("aside", is_forbidden ? "stuck" : "''");
 }

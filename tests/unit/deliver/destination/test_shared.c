@@ -22,11 +22,13 @@ static void setup(void)
 
     enter_home();
     sh("mkdir -p done/dest");
-    ck_assert_int_eq(delivery_put(&d, one, NULL, &e), EXIT_FINE);
-    ck_assert_int_eq(delivery_reload(&d, &e), EXIT_FINE);
-    ck_assert_int_eq(delivery_put(&d, two, NULL, &e), EXIT_FINE);
-    ck_assert_int_eq(delivery_reload(&d, &e), EXIT_FINE);
-    destination_close(&d.destination);
+    for (int i = 0; i < 2; i++) {
+        const struct delivery_round round = {.content = i == 0 ? one : two};
+
+        ck_assert_int_eq(delivery_put(&d, &round, &e), EXIT_FINE);
+        ck_assert_int_eq(delivery_reload(&d, &round, &e), EXIT_FINE);
+    }
+    delivery_close(&d);
 }
 
 TEST_DEFAULTS(.setup = setup, .teardown = leave_home);

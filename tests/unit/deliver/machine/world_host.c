@@ -1,4 +1,5 @@
 /* One machine of the simulated fleet: what agent.c, actions.c and link.c do, on models. */
+#include "side_file.h"
 #include "world.h"
 
 #define STEPS_MAX 100 /* without waiting */
@@ -117,13 +118,15 @@ void host_lose_edit(struct host *h)
 
 static bool ends_edit(const struct world *w, const struct host *h)
 {
-    return h->edit != 0 && (h->is_released || h->edit != world_side(w, h->rendered));
+    return h->edit != 0 &&
+           side_file_loses_edit(h->edit, h->is_released, world_side(w, h->rendered));
 }
 
 static void put_edit_back(const struct world *w, struct host *h)
 {
     if (!machine_restores_edits(&h->machine) || h->edit != 0 || h->saved_edit == 0 ||
-        h->saved_edit != world_side(w, h->rendered))
+        !side_file_gets_edit_back(h->saved_edit, world_side(w, h->rendered),
+                                  h->machine.round.change == CHANGE_BACK))
         return;
     h->edit = h->saved_edit;
     h->is_released = false;

@@ -1,5 +1,5 @@
-/* The files that failing checks leave: see leftovers.h. */
-#include "deliver/destination/leftovers.h"
+/* The files that failing checks leave: see check_litter.h. */
+#include "deliver/destination/check_litter.h"
 
 #include "deliver/destination/copies.h"
 
@@ -22,20 +22,20 @@ static int read_record(const struct destination *d, struct record *out, struct e
     if (bytes.len == 0)
         return rc;
     out->hash = state_file_take_number(&r, UINT64_MAX);
-    out->count = r.rest.len > 0 ? state_file_take_number(&r, UINT32_MAX) : LEFTOVERS_MAX + 1;
+    out->count = r.rest.len > 0 ? state_file_take_number(&r, UINT32_MAX) : CHECK_LITTER_MAX + 1;
     return 0;
 }
 
-size_t leftovers_count(const struct destination *d)
+size_t check_litter_count(const struct destination *d)
 {
     size_t count = copies_count_moved(destination_state(d));
     struct file_walk w;
 
     file_walk_begin(&w, d->parent, d->name.ptr);
     while (file_walk_next(&w)) {
-        if (w.depth == 0 || json_object_get(d->spared.written, w.path.ptr) != NULL)
+        if (w.depth == 0 || ledger_get(&d->ledger, buf_as_span(&w.path)).owner != OWNER_OTHERS)
             continue;
-        if (spared_is_expected(&d->spared, w.path.ptr))
+        if (ignored_has(&d->ignored, w.path.ptr))
             w.descends = false;
         else
             count++;
@@ -44,10 +44,10 @@ size_t leftovers_count(const struct destination *d)
     return count;
 }
 
-int leftovers_note(const struct destination *d, const struct tree_node *content,
-                   size_t count_before, struct err *e)
+int check_litter_note(const struct destination *d, const struct tree_node *content,
+                      size_t count_before, struct err *e)
 {
-    size_t count = leftovers_count(d);
+    size_t count = check_litter_count(d);
 
     if (count <= count_before)
         return 0;
@@ -60,30 +60,30 @@ int leftovers_note(const struct destination *d, const struct tree_node *content,
         return e->code;
     state_file_add_number(&bytes, hash);
     state_file_add_number(&bytes, count - count_before + (hash == before.hash ? before.count : 0));
-    if (destination_is_first(d) && !d->may_adopt && !d->spared.is_shared &&
+    if (destination_is_first(d) && !d->settings->adopts && !d->settings->is_shared &&
         state_file_update(destination_state(d), WAS_EMPTY, SPAN("yes"), e) != 0)
         return e->code;
     return state_file_write(destination_state(d), REJECTED, buf_as_span(&bytes), e);
 }
 
-int leftovers_check(const struct destination *d, const struct tree_node *content, struct err *e)
+int check_litter_check(const struct destination *d, const struct tree_node *content, struct err *e)
 {
     struct record record;
 
     if (read_record(d, &record, e) != 0)
         return e->code;
-    if (record.count <= LEFTOVERS_MAX || record.hash != content_hash(content))
+    if (record.count <= CHECK_LITTER_MAX || record.hash != content_hash(content))
         return 0;
     return err_set(e, ERR_USAGE,
                    "the check has failed on this content, and has left more than %d files. Push a "
                    "fix, or to retry, remove %s/" REJECTED,
-                   LEFTOVERS_MAX, d->work_path.ptr);
+                   CHECK_LITTER_MAX, d->work_path.ptr);
 }
 
-bool leftovers_are_all_there_is(const struct destination *d)
+bool check_litter_is_all_there_is(const struct destination *d)
 {
     SCOPED(buf) bytes = {0};
 
-    return !d->spared.is_shared &&
+    return !d->settings->is_shared && d->work >= 0 &&
            state_file_read(destination_state(d), WAS_EMPTY, &bytes, NULL) == 0;
 }

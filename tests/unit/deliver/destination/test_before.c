@@ -1,7 +1,5 @@
-/* Which modes are saved for files that may have to return. */
-#include "deliver/destination/saved_edits.h"
-#include "deliver/destination/way_back.h"
-#include "deliver/destination/written_names.h"
+/* What is saved of the files that may have to return. */
+#include "deliver/destination/destination.h"
 #include "rig.h"
 
 #include <errno.h>
@@ -42,8 +40,9 @@ static void setup(void)
     enter_home();
     sh("mkdir -m 700 dest dest/dir; touch dest/key; chmod 600 dest/key");
     ck_assert_int_eq(destination_open(&d, &settings, &e), 0);
-    ck_assert_int_eq(written_names_add(&d.spared, SPAN("dir"), &e), 0);
-    ck_assert_int_eq(written_names_add(&d.spared, SPAN("key"), &e), 0);
+    ledger_set_owner(&d.ledger, SPAN("dir"), OWNER_PULL);
+    ledger_set_owner(&d.ledger, SPAN("key"), OWNER_PULL);
+    d.ledger.has_sums = true;
 }
 
 static void teardown(void)
@@ -57,9 +56,11 @@ static void teardown(void)
 TEST_DEFAULTS(.setup = setup, .teardown = teardown);
 
 enum { TOP, DIRECTORY, KEY, LAST, OVER, NODES };
-enum saved_file { CLOSED, RIGHTS };
+enum rights_file { CLOSED, RIGHTS };
 
-static mode_t saved_mode(enum saved_file file, size_t node)
+static const struct tree_node top = {.key = SPAN("/web"), .is_dir = true, .count = 1};
+
+static mode_t saved_mode(enum rights_file file, size_t node)
 {
     static const struct tree_node content[NODES] = {
         [TOP] = {.key = SPAN("/web"), .is_dir = true, .count = NODES},
@@ -67,23 +68,37 @@ static mode_t saved_mode(enum saved_file file, size_t node)
         [KEY] = {.key = SPAN("/web/key"), .count = 1},
         [LAST] = {.key = SPAN("/web/last"), .count = 1},
         [OVER] = {.key = SPAN("/web/over"), .count = 1}};
-    struct files_rights rights[NODES] = {0};
+    SCOPED(before) saved = {0};
 
     if (file == CLOSED)
-        ck_assert_int_eq(way_back_read_closed(&d, content, rights, &e), 0);
+        ck_assert_int_eq(before_read_closed(&saved, destination_state(&d), content, &e), 0);
     else
-        ck_assert_int_eq(way_back_read_rights(&d, content, rights, &e), 0);
+        ck_assert_int_eq(before_read_rights(&saved, destination_state(&d), &e), 0);
 
-    mode_t mode = rights[node].mode & ACCESSPERMS;
+    const struct saved_file *found =
+        path_table_find(&saved.files, content_path(content, &content[node]));
 
-    for (size_t i = 0; i < NODES; i++)
-        files_rights_fini(&rights[i]);
-    return mode;
+    return found != NULL ? found->rights.mode & ACCESSPERMS : 0;
 }
 
-static int save(enum saved_file file)
+static int save_as(enum rights_file file, enum before_saving saving)
 {
-    return file == CLOSED ? way_back_save_closed(&d, &e) : way_back_save_rights(&d, true, &e);
+    struct plan_input input = destination_plan_input(&d, PLAN_INSPECT, NULL, 0);
+    const struct state_dir state = destination_state(&d);
+    SCOPED(round_survey) survey = {0};
+    SCOPED(before) closed = {0};
+
+    input.closed = &closed;
+    if ((file == CLOSED && before_read_closed(&closed, state, &top, &e) != 0) ||
+        destination_survey(&d, &input, NULL, &survey, &e) != 0)
+        return e.code;
+    return file == CLOSED ? before_save_closed(state, &survey.plan, &e)
+                          : before_save(state, d.parent, &survey.plan, saving, &e);
+}
+
+static int save(enum rights_file file)
+{
+    return save_as(file, BEFORE_UNPROVEN);
 }
 
 TEST(the_top_directory_is_not_among_the_closed_files)
@@ -114,14 +129,47 @@ TEST(what_cannot_be_read_is_not_saved_as_absent)
     sh("chmod 0 .dest.copse/rights; echo edit >dest/key");
     obey_modes(true);
     ck_assert_int_eq(save(RIGHTS), -EACCES);
-    ck_assert_int_eq(way_back_read_rights(&d, NULL, NULL, &e), -EACCES);
-    ck_assert_int_eq(state_file_write(destination_state(&d), "sums", SPAN(""), &e), 0);
-    ck_assert_int_eq(saved_edits_store(&d, &e), 0);
+    ck_assert_int_eq(before_read_rights(&(struct before){0}, destination_state(&d), &e), -EACCES);
+    ck_assert_int_eq(save_as(RIGHTS, BEFORE_PROVEN), 0);
     sh("chmod 200 dest/key");
-    ck_assert_int_eq(saved_edits_store(&d, &e), -EACCES);
-    ck_assert_int_eq(saved_edits_add_taken(&d, &e), 0); /* it is saved already */
-    ck_assert_int_eq(saved_edits_forget(&d, &e), 0);
-    ck_assert_int_eq(saved_edits_add_taken(&d, &e), -EACCES);
+    ck_assert_int_eq(save_as(RIGHTS, BEFORE_PROVEN), -EACCES);
+}
+
+static const struct saved_file *find_saved(const struct before *saved, const char *path)
+{
+    const struct saved_file *file = path_table_find(&saved->files, span_of(path));
+
+    ck_assert_msg(file != NULL, "%s", path);
+    return file;
+}
+
+TEST(each_kind_of_edit_is_read_as_it_was_saved_also_after_a_second_change, .times = 2)
+{
+    static const char *const names[] = {"deleted", "dir", "key", "link"};
+    const struct base base = {.sum = 1, .rest = 3, .index = 5};
+    SCOPED(before) saved = {0};
+
+    for (size_t i = 0; i < CP_COUNT(names); i++) {
+        ledger_set_owner(&d.ledger, span_of(names[i]), OWNER_PULL);
+        ledger_edit(&d.ledger, span_of(names[i]))->base = base;
+    }
+    sh("printf edit >dest/key; ln -s key dest/link");
+    ck_assert_int_eq(save_as(RIGHTS, BEFORE_PROVEN), 0);
+    if (_i == 1) {
+        sh("rmdir dest/dir; touch dest/dir; printf later >dest/key");
+        ck_assert_int_eq(save_as(RIGHTS, BEFORE_BAKING), 0);
+    }
+    ck_assert_int_eq(before_read_rights(&saved, destination_state(&d), &e), 0);
+    ck_assert_int_eq(before_read_edits(&saved, destination_state(&d), &e), 0);
+
+    const struct saved_file *key = find_saved(&saved, "key"), *dir = find_saved(&saved, "dir");
+
+    ck_assert(key->type == S_IFREG && key->rights.mode == 0600 && base_is_same(key->base, base));
+    ck_assert_span_eq(key->bytes, SPAN("edit"), "key");
+    ck_assert(dir->type == S_IFDIR && dir->rights.mode == 0700 && !dir->is_edit);
+    ck_assert(find_saved(&saved, "deleted")->type == 0 && find_saved(&saved, "deleted")->is_edit);
+    ck_assert(find_saved(&saved, "link")->type == S_IFLNK);
+    ck_assert_span_eq(find_saved(&saved, "link")->bytes, SPAN("key"), "link");
 }
 
 static void add_private_file(struct buf *out, struct span path)
@@ -138,7 +186,7 @@ static void add_private_file(struct buf *out, struct span path)
 /* Files that are in place do not count. */
 TEST(only_so_many_removed_files_are_remembered_as_closed, .times = 2)
 {
-    enum saved_file file = _i;
+    enum rights_file file = _i;
     SCOPED(buf) bytes = {0};
 
     state_file_add_number(&bytes, 1); /* the format */
@@ -155,21 +203,20 @@ TEST(only_so_many_removed_files_are_remembered_as_closed, .times = 2)
     ck_assert_uint_eq(saved_mode(file, OVER), file == CLOSED ? 0 : 0600);
 }
 
-static int read_saved(enum saved_file file, struct span bytes)
+static int read_saved(enum rights_file file, struct span bytes)
 {
-    static const struct tree_node top = {.key = SPAN("/web"), .is_dir = true, .count = 1};
-    SCOPED(files_rights) rights = {0};
+    SCOPED(before) saved = {0};
 
     ck_assert_int_eq(
         state_file_write(destination_state(&d), file == CLOSED ? "closed" : "rights", bytes, &e),
         0);
-    return file == CLOSED ? way_back_read_closed(&d, &top, &rights, &e)
-                          : way_back_read_rights(&d, &top, &rights, &e);
+    return file == CLOSED ? before_read_closed(&saved, destination_state(&d), &top, &e)
+                          : before_read_rights(&saved, destination_state(&d), &e);
 }
 
 TEST(saved_rights_that_are_cut_short_or_of_another_format_are_damaged, .times = 2)
 {
-    enum saved_file file = _i;
+    enum rights_file file = _i;
     SCOPED(buf) bytes = {0};
 
     state_file_add_number(&bytes, 1); /* the format */
