@@ -51,6 +51,11 @@ void api_error(struct api_reply *out, enum v2_code code, struct span cause, uint
                (unsigned long long)index);
 }
 
+void api_continuation_free(struct api_continuation *c)
+{
+    CP_ASSERT(c == NULL); /* no fake route has one */
+}
+
 void api_reply_fini(struct api_reply *r)
 {
     buf_fini(&r->location);
