@@ -53,6 +53,12 @@ static inline struct node **page_firsts(const struct page *p)
     return (struct node **)(p->level > 0 ? page_entries(p) + p->cap : page_entries(p));
 }
 
+/* What all names of the page begin with. It has at least one entry. */
+static inline struct span page_prefix(const struct page *p)
+{
+    return (struct span){node_key(page_firsts(p)[0]).ptr, p->skip};
+}
+
 static inline size_t page_size(const struct page *p)
 {
     return sizeof *p + p->cap * (sizeof(uint32_t) + sizeof(void *) * (p->level > 0 ? 2 : 1));

@@ -5,6 +5,18 @@
 #define MERGE_BELOW (STORE_FANOUT / 4)     /* a page with fewer entries looks for a neighbour … */
 #define MERGE_UP_TO (STORE_FANOUT * 3 / 4) /* … with which it has no more than these */
 
+/* Makes the rest of the way, from P, which is its page at LEVEL. */
+static void descend(struct way *w, unsigned level, struct page *p, struct span name, bool sure)
+{
+    for (; p->level > 0; p = page_child(p, w->step[level++].at)) {
+        w->step[level].page = p;
+        w->step[level].at = page_branch(p, name, sure);
+    }
+    w->step[level].page = p;
+    w->step[level].at = page_lower(p, name, sure, &w->hit);
+    w->height = level + 1;
+}
+
 void tree_seek(struct way *w, struct page *root, struct span name)
 {
     w->height = 0;
@@ -13,19 +25,17 @@ void tree_seek(struct way *w, struct page *root, struct span name)
         return;
     CP_ASSERT(root->level < TREE_LEVELS);
     /* First hopefully: no node is touched on the way down. A hit is right, since a name stands in
-     * one place; a miss is confirmed by the sure way. */
-    for (int sure = 0; sure < 2 && !w->hit; sure++) {
-        struct page *p = root;
-        w->height = 0;
-        while (p->level > 0) {
-            unsigned i = page_branch(p, name, sure);
-            w->step[w->height].page = p;
-            w->step[w->height++].at = i;
-            p = page_child(p, i);
-        }
-        w->step[w->height].page = p;
-        w->step[w->height++].at = page_lower(p, name, sure, &w->hit);
-    }
+     * one place. The way to a miss is right down to the first page whose prefix the name lacks.
+     * That is often the root, as for the hidden keys of a queue, so a long way checks it first. */
+    bool sure = root->level > 0 && !span_starts(name, page_prefix(root));
+    descend(w, 0, root, name, sure);
+    if (w->hit || sure)
+        return;
+    unsigned level = 0;
+    while (level < w->height && span_starts(name, page_prefix(w->step[level].page)))
+        level++;
+    if (level < w->height)
+        descend(w, level, w->step[level].page, name, true);
 }
 
 struct node *tree_find(struct page *root, struct span name)
