@@ -10,9 +10,10 @@
 #include "data/store/path.h"
 #include "data/store/read.h"
 
-#include <inttypes.h>
-
 #define OPS_PER_DELAY 2 /* the claim and the note */
+
+#define ID_SUFFIX "-00000000000000000000" /* every hidden name ends with the name of a job */
+_Static_assert(sizeof ID_SUFFIX == sizeof "-" + QUEUE_NAME_DIGITS, "the suffix has a whole name");
 
 /* ---- ids ---- */
 
@@ -29,9 +30,11 @@ const char *job_add_id_fault(const struct job_id *id, bool has_window)
 
 static struct span key_of_id(struct span queue, struct span id, struct buf *out)
 {
+    buf_clear(out);
+    buf_reserve(out, queue.len + sizeof "/" QUEUE_ID_PREFIX ID_SUFFIX + id.len);
     (void)queue_key_in(queue, SPAN(QUEUE_ID_PREFIX), out);
     url_escape_query(out, id);
-    buf_printf(out, "-%0*d", QUEUE_NAME_DIGITS, 0);
+    buf_lit(out, ID_SUFFIX);
     return buf_as_span(out);
 }
 
@@ -80,7 +83,8 @@ static bool refuse_addition(const struct job_addition *a, struct api_result *out
             "\"ttl\" must be longer than \"delay\", or the job would expire before it is due", out);
     if (job_refuse_queue(op->path, out))
         return true;
-    return has_id && !api_is_clean_path(key_of_id(op->path, a->id.text, &key)) &&
+    return has_id && op->path.len >= LIMIT_PATH_DEPTH /* else it is far from both limits */ &&
+           !api_is_clean_path(key_of_id(op->path, a->id.text, &key)) &&
            refuse("the key of the queue is too long for this id", out);
 }
 
@@ -147,12 +151,11 @@ static void reply_with_names(struct api_write *write, struct api_reply *out)
 static void propose_names(const struct api_call *call, unsigned count, struct api_result *out)
 {
     SCOPED(job_txn) t = {0};
-    SCOPED(buf) key = {0};
+    SCOPED(buf) name = {0}, text = {0};
     for (uint64_t i = 0; i < count; i++) {
-        buf_clear(&key);
-        buf_printf(&key, "/" QUEUE_OWN_PREFIX "next-%0*" PRIu64, QUEUE_NAME_DIGITS, i);
-        job_txn_add(&t, (struct store_op){OP_PUT, .flags = OP_HAS_TTL, .ttl_s = 1,
-                                          .path = buf_as_span(&key)});
+        struct span key =
+            queue_key_with(queue_key_at(SPAN(""), i, &name), QUEUE_OWN_PREFIX "next-", &text);
+        job_txn_add(&t, (struct store_op){OP_PUT, .flags = OP_HAS_TTL, .ttl_s = 1, .path = key});
     }
     (void)job_txn_propose(call, &t, reply_with_names, out);
 }
