@@ -13,6 +13,8 @@ struct span fence_text(void);
 bool fence_is_set(void);
 /* Whether a write has failed because one of the locks is no longer held. */
 bool fence_is_lost(const struct fail *f);
+/* Whether a request with the number of a lease was refused because the store is another one now. */
+bool fence_meets_other_store(const struct fail *f);
 /* Adds a lock to the environment. `founding_id` is that of its store, or 0 if it is not known. */
 void fence_add(struct span key, uint64_t created_index, uint64_t founding_id);
 /* For a request that has the fence: lets any other store than that of the locks refuse it. */
