@@ -160,6 +160,17 @@ def test_machines():
         assert start <= samples["copse_rollout_timestamp_seconds"] <= time.time()
 
 
+def test_a_job_that_waits():
+    def age_s():
+        return samples_of(m.ask("GET", "/v2/pop/q?metrics=true").text)['copse_queue_age_seconds{queue="/q"}']
+
+    with Member() as m:
+        m.ctl("mk", "--in-order", "/q", "job")
+        wait_for(lambda: age_s() >= 1, "the job does not age")
+        m.ctl("pop", "/q")
+        assert age_s() == 0
+
+
 def test_the_rules_name_only_kinds_that_exist():
     kinds = "|".join(re.findall(r'kind[!=~]+"([^"]*)"', RULES.read_text(encoding="utf-8"))).split("|")
     with Member() as m:
