@@ -42,7 +42,7 @@ def test_the_undo_of_a_move_removes_the_new_queue_unless_that_is_in_use():
             add(m, "tried&jobId=1", "delayed&delay=600", queue="/old/q")
             m.ask("PUT", hold(m, queue="/old/q")[1], "delay=0&reason=why")
             m.ctl("mv", "/old", "/new")
-            index = m.index()
+            index = m.node("/new")["createdIndex"]  # the key that reserves the name of a delayed job may have expired since
             if later is not None:
                 add(m, later, queue="/new/q")
             m.ctl("rollback", "--change", str(index), "/")
